@@ -69,7 +69,7 @@ bool mirror_topic_is_internal(struct slice name, bool is_internal)
     /* Metadata does not mark all of these as internal. */
     static const char *const patterns[] = {
         "__consumer_offsets", "__transaction_state", "__share_group_state", "__remote_log_metadata",
-        "__cluster_metadata", "_confluent-*",        "_redpanda.*",
+        "__cluster_metadata", "_confluent-*",        "_redpanda.*",         "__flotilla_chart",
     };
     if (kept_name_original(name).n > 0) return true;
     /* ksqlDB is an application, and its state is in such topics. */
@@ -146,6 +146,7 @@ bool mirror_selects_group(const struct mirror_selection *s, struct slice group_i
                                                 "__strimzi-topic-operator-*", NULL };
     return (selects(s, &s->groups, group_id) ||
             is_part_of_selected_queue(s, group_id, SQS_GROUP_SUFFIX) ||
+            is_part_of_selected_queue(s, group_id, FEED_GROUP_SUFFIX) ||
             is_part_of_selected_queue(s, group_id, REDRIVE_GROUP_SUFFIX)) &&
            !is_unnamed_match(of_providers, &s->groups, group_id) &&
            !mirror_patterns_match(&s->group_excludes, group_id);

@@ -334,6 +334,9 @@ static bool adopt_group(struct offsets_loader *l, struct offsets_backup_group *g
         const struct cluster_topic *target = cluster_topic_by_id(c, plan->topic_id);
         if (target == NULL || (!g->is_share && source != NULL && !source->is_deleting))
             return false;
+        if (g->is_share && source != target &&
+            queue_name_before(g->group_id, FEED_GROUP_SUFFIX).n > 0)
+            return false; /* a new topic has no subscribers */
         for (size_t i = 0; g->is_share && i < OWN_GROUPS; i++)
             if (slice_equal(queue_name_before(g->group_id, own_group_suffixes[i]),
                             plan->source_name))

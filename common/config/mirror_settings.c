@@ -301,7 +301,8 @@ struct topic_config mirror_tolerated_retention(struct topic_config config,
                                                uint64_t log_start_offset)
 {
     if (!config.is_deleted || config.has_queue_retention) config.retention_bytes = -1;
-    config.retention_ms = topic_config_expiry_ms(&config);
+    /* The subscriptions of an SNS topic keep what they need, however old it is. */
+    config.retention_ms = config.sns_created_ms != 0 ? -1 : topic_config_expiry_ms(&config);
     if (log_start_offset > 0) {
         config.retention_ms = widened(config.retention_ms, config.retention_ms / 4);
         config.retention_bytes =

@@ -1,11 +1,13 @@
 /* Every five seconds, and when the mirror's other comparisons have settled:
  *
- * 1. Take the omitted check topics of the copied staging topics. If the selection omits an internal
+ * 1. Take the omitted check topics of the copied staging topics, and the topics of the copied
+ *    subscriptions. If the selection omits an internal
  *    topic of Kafka Streams, ask the coordinators whether they copy its application's group.
  * 2. Take the selected groups whose copied settings name an omitted dead-letter topic. Ask the source,
  *    one group at a time, whether it has state in a selected topic. An SQS queue's group is known by
  *    its name, even before it has any.
- * 3. On a standby, commit a selection that has the needed topics.
+ * 3. Ask the source for the omitted queues that subscribe to a selected topic.
+ * 4. On a standby, commit a selection that has the needed topics.
  *
  * A group about which the source does not respond leaves its dead-letter topic as it was found last. */
 #include "controller/mirror/needed_topics.h"
@@ -14,8 +16,10 @@
 #include "common/base/queue_names.h"
 #include "common/config/staging_topic.h"
 #include "controller/mirror/group_status.h"
+#include "controller/mirror/omitted_subscribers.h"
 #include "controller/mirror/staging_check.h"
 #include "controller/state/group_configs.h"
+#include "controller/state/stored_subscriptions.h"
 #include "proto/config_entries.h"
 #include "proto/gen/api.h"
 #include "proto/gen/describe_share_group_offsets.h"
@@ -25,6 +29,8 @@
 struct needed_topics {
     struct mirror_watch *watch;
     struct text_list needed; /* as the last round has found them */
+    struct text_list
+        subscribed; /* likewise, the omitted queues that subscribe to a selected topic */
     uint64_t started_ms;
     uint64_t ticket; /* of the brokers' reports that the next round waits for; 0: none */
     bool is_running, is_proposing;
@@ -37,6 +43,7 @@ struct needed_topics {
     struct describe_share_group_offsets_group asked;
     struct describe_share_group_offsets_request request;
     struct kafka_call call;
+    struct omitted_subscribers subscribers;
     struct command_op op;
 };
 
@@ -56,6 +63,8 @@ void needed_topics_free(struct needed_topics *c)
     if (c->is_proposing) command_forget(&c->op);
     text_list_clear(&c->needed);
     text_list_clear(&c->found);
+    text_list_clear(&c->subscribed);
+    omitted_subscribers_close(&c->subscribers);
     arena_close(&c->arena);
     free(c);
 }
@@ -108,7 +117,8 @@ static bool is_needed(const struct mirror_watch *w, const struct kafka_topic *so
 {
     struct slice name = slice_of_text(source->name);
     return source->error_code == 0 && is_omitted(w, name) &&
-           (has_text(&w->needed_topics->needed, name) || staging_check_is_needed(w, source) ||
+           (has_text(&w->needed_topics->needed, name) ||
+            has_text(&w->needed_topics->subscribed, name) || staging_check_is_needed(w, source) ||
             is_of_copied_application(w, source));
 }
 
@@ -118,7 +128,7 @@ static bool may_extend(const struct stored_mirror *m)
            m->selection.topics.n > 0 && m->selection.topics.n < MIRROR_PATTERNS_MAX;
 }
 
-/* ---- 3 ---- */
+/* ---- 4 ---- */
 
 static void on_extended(struct command_op *op, enum status result)
 {
@@ -161,6 +171,26 @@ static void finish(struct needed_topics *c)
     if (!c->watch->is_closing && may_extend(&c->watch->row.stored)) extend_selection(c);
     arena_close(&c->arena);
     c->is_running = false;
+}
+
+/* ---- 3 ---- */
+
+/* While a broker does not respond, the queues that were found before still count. */
+static void on_subscribers(struct omitted_subscribers *search)
+{
+    struct needed_topics *c = CONTAINER_OF(search, struct needed_topics, subscribers);
+    if (search->is_complete) text_list_clear(&c->subscribed);
+    for (size_t i = 0; i < search->queues.texts.n; i++)
+        if (!has_text(&c->subscribed, slice_of_text(search->queues.texts.at[i])))
+            text_list_add(&c->subscribed, "%s", search->queues.texts.at[i]);
+    finish(c);
+}
+
+static void find_subscribers(struct needed_topics *c)
+{
+    c->subscribers.watch = c->watch;
+    c->subscribers.on_done = on_subscribers;
+    if (c->watch->is_closing || !omitted_subscribers_start(&c->subscribers)) finish(c);
 }
 
 /* ---- 2 ---- */
@@ -223,7 +253,7 @@ static void ask_next(struct needed_topics *c)
         }
         add_candidate(c);
     }
-    finish(c);
+    find_subscribers(c);
 }
 
 /* ---- 1 ---- */
@@ -239,6 +269,20 @@ static void find_check_topics(struct needed_topics *c)
         for (size_t i = 0; i < settings.n; i++)
             if (strcmp(settings.at[i].name, STAGING_CHECK_TOPIC) == 0)
                 text_list_add(&c->found, "%s", settings.at[i].value);
+    }
+}
+
+static void find_subscribed_topics(struct needed_topics *c)
+{
+    const struct mirror_watch *w = c->watch;
+    struct subscribing_queues all =
+        stored_subscribers(mirror_watch_store(w), SLICE_NULL, &c->arena);
+    for (size_t i = 0; i < all.n; i++) {
+        const struct mirror_topic_row *copy = mirror_watch_row(w, all.at[i].name);
+        if (copy == NULL || !mirror_phase_is_copying(copy->stored.phase)) continue;
+        for (struct slice rest = all.at[i].list, topic; subscriptions_next_topic(&rest, &topic);)
+            if (is_omitted(w, topic) && !has_text(&c->found, topic))
+                text_list_add(&c->found, "%.*s", (int)topic.n, (const char *)topic.at);
     }
 }
 
@@ -275,6 +319,7 @@ void needed_topics_step(struct needed_topics *c)
     c->started_ms = now_ms;
     c->next_group = 0;
     find_check_topics(c);
+    find_subscribed_topics(c);
     find_streams_topics(c);
     ASSERT(group_configs_all(mirror_watch_store(w), &c->arena, &c->groups) == STATUS_OK);
     ask_next(c);
@@ -294,8 +339,11 @@ bool needed_topics_list(const struct mirror_watch *w, const struct kafka_topic *
     if (staging_check_list(w, source, inv)) return true;
     mirror_inventory_not_copied(
         inv, kind, name, "topic_refused",
-        "it takes the dead letters or check requests of a selected topic, or the state of a copied Streams application, but is not "
-        "selected. Add it with `flotilla mirror update --topic`, or exclude it");
+        "%s, but is not selected. Add it with `flotilla mirror update --topic`, or exclude it",
+        has_text(&w->needed_topics->subscribed, name) ? "it subscribes to a selected topic"
+        : stored_subscribers_count(mirror_watch_store(w), name) > 0
+            ? "a selected queue subscribes to it"
+            : "it takes the dead letters or check requests of a selected topic, or the state of a copied Streams application");
     mirror_inventory_advise(inv, REMEDY_GIVES_UP_DATA, "mirror", "update", w->name,
                             "--exclude-topic", source->name, NULL);
     return true;

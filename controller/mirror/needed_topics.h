@@ -1,5 +1,6 @@
 /* Finds the topics that a mirror's selection omits although a selected topic needs them: the dead-letter
- * topics of its share groups, its staging topics and their check topics, and the internal topics of the
+ * topics of its share groups, its staging topics and their check topics, the other ends of its
+ * subscriptions, and the internal topics of the
  * Streams applications that read it. A standby adds them to its selection. A migration only reports
  * them, because a promotion would also take them from the applications that stay at the source.
  * A topic that is excluded by name is left alone.

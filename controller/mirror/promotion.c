@@ -20,7 +20,7 @@
  *
  * A staging topic that stayed a copy after its target's switch would follow the source's
  * deliveries, and drop those messages. No staging topic is therefore ever in an earlier phase
- * than a target that is still copied. */
+ * than a target that is still copied. Both ends of a subscription stay in the same phase. */
 #include "controller/mirror/mirror_watch.h"
 
 #include "common/base/assert.h"
@@ -29,6 +29,7 @@
 #include "controller/mirror/schema_sync.h"
 #include "controller/mirror/staging_check.h"
 #include "controller/mirror/user_check.h"
+#include "controller/state/mirrored_subscriptions.h"
 #include "proto/gen/api.h"
 
 /* A group that cannot be copied must not prevent the promotion. */
@@ -81,7 +82,8 @@ bool promotion_is_held_back(const struct mirror_watch *w, struct err *why)
         err_set(why, "ACLs and quotas are being compared once more");
     else if (is_whole && user_check_holds_back(w))
         err_set(why, "users and revoked certificates are being compared once more");
-    else if (staging_check_holds_back(w, why) || schema_sync_holds_back(w->schema_sync, why))
+    else if (staging_check_holds_back(w, why) || schema_sync_holds_back(w->schema_sync, why) ||
+             mirrored_subscriptions_are_split(mirror_watch_store(w), w->row.stored.name, NULL, why))
         return true;
     else if (awaits_groups(w))
         err_set(why, "the progress of groups is being copied once more");

@@ -85,6 +85,14 @@ static void rename_queue_group(struct arena *arena, struct config_entry_array *c
             configs->at[i].value = slice_of_text(group);
 }
 
+static void unset_config(struct config_entry_array *configs, const char *name)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < configs->n; i++)
+        if (!slice_equal_text(configs->at[i].name, name)) configs->at[kept++] = configs->at[i];
+    configs->n = kept;
+}
+
 /* No group has offsets in a new topic, so a queue would follow the first group that returns, and delete
  * the jobs of the others. As in a cluster's restore, a queue with a group of its own keeps its policy. */
 static void hold_queue(struct arena *arena, struct config_entry_array *configs)
@@ -116,6 +124,10 @@ static enum status choose_copy(const struct choosing *c, struct slice target)
     else if (c->asked->partition >= d.partitions)
         return refuse(c, STATUS_NOT_FOUND, "the topic has no such partition");
     set_config(c->arena, &d.configs, TOPIC_TIERING, "true");
+    /* The progress of a subscription is in its topic, so a new queue would get that whole log. */
+    unset_config(&d.configs, TOPIC_QUEUE_SUBSCRIPTIONS);
+    if (queue_name_before(target, SNS_TOPIC_SUFFIX).n == 0)
+        unset_config(&d.configs, SNS_SETTING_CREATED);
     c->out->restores_progress = store_feature_level(c->store) >= FEATURE_LEVEL_8;
     if (!slice_equal(target, c->asked->name)) rename_queue_group(c->arena, &d.configs, target);
     if (!c->out->restores_progress) hold_queue(c->arena, &d.configs);

@@ -64,7 +64,7 @@ struct subscribing_queues stored_subscribers(struct store *s, struct slice topic
     return all;
 }
 
-static struct slice list_of(struct store *s, struct uuid queue_id, struct arena *a)
+struct slice stored_subscriptions_of(struct store *s, struct uuid queue_id, struct arena *a)
 {
     struct sql q = SQL_QUERY(s,
                              "SELECT value FROM topic_configs WHERE topic_id = ?"
@@ -84,7 +84,8 @@ static enum kafka_error admit(struct store *s, struct uuid queue_id, struct slic
         err_set(why, "Topic '%.*s' does not exist.", SHOWN(topic));
         return KAFKA_RESOURCE_NOT_FOUND;
     }
-    if (uuid_equal(source.topic_id, queue_id) || list_of(s, source.topic_id, a).n > 0 ||
+    if (uuid_equal(source.topic_id, queue_id) ||
+        stored_subscriptions_of(s, source.topic_id, a).n > 0 ||
         stored_subscribers_count(s, slice_of_text(queue.name)) > 0) {
         err_set(why, "A topic cannot both subscribe to topics and feed queues.");
         return KAFKA_INVALID_CONFIG;
@@ -124,7 +125,7 @@ static void put_list(struct applying *a, struct uuid queue_id, const char *list)
 static void apply_change(struct applying *a, struct uuid queue_id,
                          struct stored_subscriptions_change change, struct arena *arena)
 {
-    struct slice before = list_of(a->s, queue_id, arena);
+    struct slice before = stored_subscriptions_of(a->s, queue_id, arena);
     const char *after = "";
     struct err why;
     enum status status =
@@ -163,6 +164,17 @@ bool stored_subscriptions_apply_change(struct applying *a, struct uuid queue_id,
     return true;
 }
 
+void stored_subscriptions_remove(struct applying *a, struct uuid queue_id, struct slice topic)
+{
+    struct arena arena;
+    const char *rest;
+    arena_init(&arena, SIZE_MAX); /* in proportion to one list */
+    if (subscriptions_change(stored_subscriptions_of(a->s, queue_id, &arena), TOPIC_LIST_SUBTRACT,
+                             topic, &arena, &rest, NULL) == STATUS_OK)
+        put_list(a, queue_id, rest);
+    arena_close(&arena);
+}
+
 void stored_subscriptions_forget_topic(struct applying *a, struct uuid topic_id)
 {
     struct arena arena;
@@ -171,11 +183,7 @@ void stored_subscriptions_forget_topic(struct applying *a, struct uuid topic_id)
     ASSERT(query_topic_by_id(a->s, &arena, topic_id, &topic) == STATUS_OK);
     struct slice name = slice_of_text(topic.name);
     struct subscribing_queues queues = stored_subscribers(a->s, name, &arena);
-    for (size_t i = 0; i < queues.n; i++) {
-        const char *rest;
-        if (subscriptions_change(queues.at[i].list, TOPIC_LIST_SUBTRACT, name, &arena, &rest,
-                                 NULL) == STATUS_OK)
-            put_list(a, queues.at[i].topic_id, rest);
-    }
+    for (size_t i = 0; i < queues.n; i++)
+        stored_subscriptions_remove(a, queues.at[i].topic_id, name);
     arena_close(&arena);
 }

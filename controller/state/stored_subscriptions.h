@@ -28,12 +28,16 @@ bool stored_subscriptions_decode(struct slice value, struct stored_subscriptions
 /* Returns false if the entry is no such change. Otherwise it is applied, or the command is rejected. */
 bool stored_subscriptions_apply_change(struct applying *a, struct uuid queue_id,
                                        const struct config_entry *c);
+void stored_subscriptions_remove(struct applying *a, struct uuid queue_id, struct slice topic);
 /* Ends all subscriptions to a topic that is being deleted. */
 void stored_subscriptions_forget_topic(struct applying *a, struct uuid topic_id);
 
 /* KAFKA_NONE if a queue that does not subscribe to the topic yet may begin to. */
 enum kafka_error stored_subscriptions_admit(struct store *s, struct uuid queue_id,
                                             struct slice topic, struct err *why);
+
+/* Null if it has none. */
+struct slice stored_subscriptions_of(struct store *s, struct uuid queue_id, struct arena *a);
 
 struct subscribing_queue {
     struct uuid topic_id;

@@ -63,6 +63,28 @@ bool subscription_filters_equal(struct slice a, struct slice b)
 
 /* ---- changing ---- */
 
+struct subscription_change subscription_change_of(const struct args *args,
+                                                  const struct subscription *stored)
+{
+    struct subscription_change change = { .to.topic = slice_of_text(args_positional(args, 1)) };
+    if (stored != NULL) change.to = *stored;
+    if (args_has(args, "filter")) {
+        struct slice filter = slice_trim(slice_of_text(args_text(args, "filter", "")));
+        if (subscription_filters_equal(filter, SLICE_NULL)) filter = SLICE_NULL;
+        if (!subscription_filters_equal(filter, change.to.filter)) change.to.filter = filter;
+        change.named |= SUBSCRIPTION_FILTER;
+    }
+    if (args_has(args, "filter-on")) {
+        change.to.filters_body = strcmp(args_text(args, "filter-on", ""), "body") == 0;
+        change.named |= SUBSCRIPTION_SCOPE;
+    }
+    if (args_has(args, "delivery")) {
+        change.to.has_envelope = strcmp(args_text(args, "delivery", ""), "envelope") == 0;
+        change.named |= SUBSCRIPTION_ENVELOPE;
+    }
+    return change;
+}
+
 static int alter(struct cli *cli, const char *queue, int8_t operation, struct slice item,
                  bool validate_only)
 {

@@ -12,6 +12,10 @@ int subscriptions_of_queue(struct cli *cli, const char *queue, struct subscripti
 /* Whether two filters are the same JSON. An absent one equals {}. */
 bool subscription_filters_equal(struct slice a, struct slice b);
 
+/* What a line of `queue subscribe` asks for. An option that it lacks keeps its value in `stored`, which
+ * is NULL for a new subscription. It sends no request. */
+struct subscription_change subscription_change_of(const struct args *args,
+                                                  const struct subscription *stored);
 /* The controllers check all that subscription_apply would do, and change nothing. */
 int subscription_check(struct cli *cli, const char *queue,
                        const struct subscription_change *change);

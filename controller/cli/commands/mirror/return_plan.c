@@ -359,12 +359,26 @@ static bool may_be_compacted(struct planning *p, const char *name)
     return may_be;
 }
 
+static bool has_subscriptions(struct planning *p, const char *name)
+{
+    struct topic_settings settings;
+    struct arena outer = scratch_begin(p->standby.cli);
+    bool has = read_settings(&p->standby, name, &settings) == CLI_DONE &&
+               inventory_setting(&settings, TOPIC_QUEUE_SUBSCRIPTIONS).n > 0;
+    scratch_end(p->standby.cli, outer);
+    return has;
+}
+
 static void warn_of_replay(struct planning *p, const char *name)
 {
     if (return_staged_ends(p->r, name).n > 0)
         findings_add(
             &p->r->plan, FINDING_WARNING, "topics", name,
             "the primary's deliveries of staged messages that the standby had too are saved apart, in a .repeated file. Do not replay it, because the standby has delivered or canceled those messages, or holds them");
+    if (has_subscriptions(p, name))
+        findings_add(
+            &p->r->plan, FINDING_WARNING, "topics", name,
+            "subscribes to topics, so replaying their files feeds it again. Replay only those of its own messages that were sent to it directly");
     if (may_be_compacted(p, name))
         findings_add(
             &p->r->plan, FINDING_WARNING, "topics", name,

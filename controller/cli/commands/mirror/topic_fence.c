@@ -1,7 +1,8 @@
 /* A fence is raised in these steps:
  *
  * 1. Watch the topics until no client has written for ten seconds.
- * 2. Give the staging topics a draining fence, and wait until no log grows any more. A delivery that
+ * 2. Give the staging topics and the topics that feed queues a draining fence, and wait until no log
+ *    grows any more. A delivery that
  *    step 3 interrupted would lack its receipt, and the other cluster would repeat it.
  * 3. Give all topics the full fence, and wait until every broker that responds has it.
  * 4. For a whole mirror, repeat this for the topics that were created before step 3 forbade that.
@@ -10,6 +11,7 @@
 #include "controller/cli/commands/mirror/topic_fence.h"
 
 #include "common/config/staging_topic.h"
+#include "common/config/subscriptions.h"
 #include "controller/cli/client/configs.h"
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/commands/mirror/mirror_view.h"
@@ -23,7 +25,7 @@
 enum purpose { PURPOSE_CHECK, PURPOSE_RAISE, PURPOSE_LIFT };
 enum { TOPICS_PER_REQUEST = 500, QUIET_MS = 10000, DRAINED_MS = 2000 };
 
-/* The topics that a purpose changes, and the staging topics among them. */
+/* The topics that a purpose changes, and those among them that deliver to others. */
 struct choice {
     struct string_array topics, delivering;
     struct slice value; /* of the setting; null to lift the fence */
@@ -164,6 +166,26 @@ static struct string_array covered_topics(const struct remote *cluster, const st
     return names;
 }
 
+/* Its keys are the topics that feed one of these. */
+static json_t *subscribed_topics(const struct topic_settings *all, size_t n)
+{
+    json_t *topics = json_object();
+    for (const struct topic_settings *s = all; s < all + n; s++)
+        for (struct slice rest = inventory_setting(s, TOPIC_QUEUE_SUBSCRIPTIONS), topic;
+             subscriptions_next_topic(&rest, &topic);)
+            json_object_setn_new(topics, (const char *)topic.at, topic.n, json_true());
+    return topics;
+}
+
+static void add_subscribed_topics(const struct topic_settings *all, size_t n, struct choice *c)
+{
+    json_t *subscribed = subscribed_topics(all, n);
+    for (const struct slice *t = c->topics.at; t < c->topics.at + c->topics.n; t++)
+        if (json_object_deln(subscribed, (const char *)t->at, t->n) == 0 && c->delivering.n < n)
+            c->delivering.at[c->delivering.n++] = *t;
+    json_decref(subscribed);
+}
+
 /* Without an owner, every fence is lifted. */
 static int choose_topics(struct remote *cluster, const struct topic_fence *f, enum purpose purpose,
                          struct arena *a, struct choice *out)
@@ -201,6 +223,7 @@ static int choose_topics(struct remote *cluster, const struct topic_fence *f, en
                 " resumes it",
                 name, name);
     }
+    add_subscribed_topics(all, n, out);
     return CLI_DONE;
 }
 

@@ -2,29 +2,6 @@
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/subscription_client.h"
 
-/* An option that is not given keeps its stored value. */
-static struct subscription_change change_of(const struct args *args,
-                                            const struct subscription *stored)
-{
-    struct subscription_change change = { .to.topic = slice_of_text(args_positional(args, 1)) };
-    if (stored != NULL) change.to = *stored;
-    if (args_has(args, "filter")) {
-        struct slice filter = slice_trim(slice_of_text(args_text(args, "filter", "")));
-        if (subscription_filters_equal(filter, SLICE_NULL)) filter = SLICE_NULL;
-        if (!subscription_filters_equal(filter, change.to.filter)) change.to.filter = filter;
-        change.named |= SUBSCRIPTION_FILTER;
-    }
-    if (args_has(args, "filter-on")) {
-        change.to.filters_body = strcmp(args_text(args, "filter-on", ""), "body") == 0;
-        change.named |= SUBSCRIPTION_SCOPE;
-    }
-    if (args_has(args, "delivery")) {
-        change.to.has_envelope = strcmp(args_text(args, "delivery", ""), "envelope") == 0;
-        change.named |= SUBSCRIPTION_ENVELOPE;
-    }
-    return change;
-}
-
 int run_queue_subscribe(struct cli *cli, const struct args *args)
 {
     const char *queue = args_positional(args, 0), *topic = args_positional(args, 1);
@@ -38,7 +15,7 @@ int run_queue_subscribe(struct cli *cli, const struct args *args)
     int failed = subscriptions_of_queue(cli, queue, &all);
     if (failed != CLI_DONE) return failed;
     const struct subscription *stored = subscriptions_find(&all, slice_of_text(topic));
-    struct subscription_change change = change_of(args, stored);
+    struct subscription_change change = subscription_change_of(args, stored);
     change.must_exist = stored != NULL;
     failed = args_is_dry_run(args) ? subscription_check(cli, queue, &change)
                                    : subscription_apply(cli, b, queue, &change);
