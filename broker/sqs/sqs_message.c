@@ -15,7 +15,7 @@
 /* ---- attributes ---- */
 
 /* A type may have a label of the application's, as in Number.float. */
-static bool has_type(const struct sqs_attribute *x, const char *base)
+bool sqs_attribute_has_type(const struct sqs_attribute *x, const char *base)
 {
     struct slice label = x->type;
     return sqs_text_strip_prefix(&label, base) && (label.n == 0 || label.at[0] == '.');
@@ -52,7 +52,8 @@ bool sqs_attribute_check(const struct sqs_attribute *x, struct sqs_error *e)
                               "with single periods only between them");
     if (slice_has_prefix_any_case(x->name, "aws.") || slice_has_prefix_any_case(x->name, "amazon."))
         return fail_attribute(e, x, "not begin with the reserved prefixes 'AWS.' and 'Amazon.'");
-    if (!(has_type(x, "String") || has_type(x, "Number") || has_type(x, "Binary")) ||
+    if (!(sqs_attribute_has_type(x, "String") || sqs_attribute_has_type(x, "Number") ||
+          sqs_attribute_has_type(x, "Binary")) ||
         x->type.n > SQS_ATTRIBUTE_NAME_MAX || !sqs_text_is_valid(x->type))
         return fail_attribute(e, x,
                               "have the type String, Number or Binary, with an optional label "
@@ -62,9 +63,9 @@ bool sqs_attribute_check(const struct sqs_attribute *x, struct sqs_error *e)
             e, SQS_INVALID_PARAMETER,
             "Message (user) attribute '%.*s' must contain a non-empty value of type '%.6s'.",
             SQS_QUOTE(x->name), (const char *)x->type.at);
-    if (has_type(x, "Number") && !sqs_text_is_number(x->value))
+    if (sqs_attribute_has_type(x, "Number") && !sqs_text_is_number(x->value))
         return fail_attribute(e, x, "contain a decimal number");
-    if (has_type(x, "String") && !sqs_text_is_valid(x->value))
+    if (sqs_attribute_has_type(x, "String") && !sqs_text_is_valid(x->value))
         return fail_attribute(e, x, "contain only the characters " ALLOWED_CHARACTERS);
     return true;
 }
@@ -90,7 +91,7 @@ static struct slice attributes_md5(const struct sqs_attribute *all, size_t n, st
     for (const struct sqs_attribute *x = all; x < all + n; x++) {
         write_bytes(&w, WIRE_CLASSIC, x->name);
         write_bytes(&w, WIRE_CLASSIC, x->type);
-        write_uint8(&w, has_type(x, "Binary") ? TRANSPORT_BINARY : TRANSPORT_STRING);
+        write_uint8(&w, sqs_attribute_has_type(x, "Binary") ? TRANSPORT_BINARY : TRANSPORT_STRING);
         write_bytes(&w, WIRE_CLASSIC, x->value);
     }
     struct buf *encoded = writer_finish_buf(&w);
@@ -118,7 +119,7 @@ static bool parse_attribute(const char *name, const json_t *in, struct arena *a,
     struct slice bytes = sqs_text_from_base64(a, base64);
     if (base64.n > 0 && slice_is_null(bytes))
         return fail_attribute(e, x, "have its BinaryValue in base64");
-    x->value = has_type(x, "Binary") ? bytes : text;
+    x->value = sqs_attribute_has_type(x, "Binary") ? bytes : text;
     return sqs_attribute_check(x, e);
 }
 
@@ -196,10 +197,17 @@ size_t sqs_message_bytes(const struct sqs_message *m)
 }
 
 /* All numbers have 20 digits, so they also sort as text. */
+#define SEQUENCE_NUMBER "1%019" PRId64
+
+struct slice sqs_message_sequence_number(int64_t offset, struct arena *a)
+{
+    return slice_of_text(arena_printf(a, SEQUENCE_NUMBER, offset));
+}
+
 static void print_sequence_number(const struct sqs_message *m, json_t *out)
 {
     if (m->is_fifo)
-        json_object_set_new(out, "SequenceNumber", json_sprintf("1%019" PRId64, m->offset));
+        json_object_set_new(out, "SequenceNumber", json_sprintf(SEQUENCE_NUMBER, m->offset));
 }
 
 void sqs_message_print_sent(const struct sqs_message *m, struct arena *a, json_t *out)
@@ -241,7 +249,7 @@ static void print_attributes(const struct sqs_message *m, const json_t *patterns
     for (const struct sqs_attribute *x = selected; x < selected + n; x++) {
         json_t *value = json_object();
         sqs_json_set_text(value, "DataType", x->type);
-        if (has_type(x, "Binary"))
+        if (sqs_attribute_has_type(x, "Binary"))
             sqs_json_set_text(value, "BinaryValue", sqs_text_to_base64(a, x->value));
         else
             sqs_json_set_text(value, "StringValue", x->value);

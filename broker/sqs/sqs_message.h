@@ -19,6 +19,7 @@ struct sqs_message {
     struct sqs_attribute *attributes; /* with distinct names, in ascending order */
     size_t attributes_n;
     struct slice sender, trace_header, group_id; /* each may be null */
+    struct slice subject;                        /* only in an SNS topic; it may be null */
     int64_t sent_ms;
     /* Only in a FIFO queue. The id may be null, and the offset gives the sequence number. */
     bool is_fifo;
@@ -36,11 +37,15 @@ struct sqs_message {
  * they name a delay. */
 bool sqs_message_parse(const json_t *in, struct arena *a, struct sqs_message *m,
                        struct sqs_error *e);
+/* The SequenceNumber of the record at that offset. */
+struct slice sqs_message_sequence_number(int64_t offset, struct arena *a);
 /* The size that Amazon's limits apply to. */
 size_t sqs_message_bytes(const struct sqs_message *m);
 /* Adds the id, the MD5 sums and any sequence number to the result of a send. */
 void sqs_message_print_sent(const struct sqs_message *m, struct arena *a, json_t *out);
 
+/* Whether its type is `base`, with or without a label. */
+bool sqs_attribute_has_type(const struct sqs_attribute *x, const char *base);
 bool sqs_attribute_check(const struct sqs_attribute *x, struct sqs_error *e);
 void sqs_message_sort_attributes(struct sqs_message *m);
 

@@ -6,19 +6,13 @@
 #include "common/config/staging_topic.h"
 
 #define ID_HEADER "sqs:id"
-#define SENT_HEADER "sqs:sent"
 #define SENDER_HEADER "sqs:sender"
 #define TRACE_HEADER "sqs:trace"
 #define GROUP_HEADER "sqs:group"
-/* The type of the attribute in the header before it. A plain String needs none. */
-#define TYPE_HEADER "sqs:type"
-/* Precedes the name of an attribute that a broker would otherwise act on or remove. */
-#define ESCAPE_PREFIX "sqs:attribute:"
-#define DEAD_LETTER_PREFIX "__dlq.errors."
+#define DEAD_LETTER_PREFIX SQS_DEAD_LETTER_PREFIX
 
 #define ENCODING_ATTRIBUTE "flotilla.encoding"
-#define KEY_ATTRIBUTE "flotilla.key"
-enum { ADDED_ATTRIBUTES = 2, HEADERS_READ_MAX = 1024 };
+enum { HEADERS_READ_MAX = 1024 };
 
 /* ---- writing ---- */
 
@@ -36,9 +30,9 @@ static void write_attribute(struct writer *w, const struct sqs_attribute *x, str
 {
     const char *name = arena_text(a, x->name);
     if (strcasestr(name, "flotilla") != NULL || strstr(name, DEAD_LETTER_PREFIX) == name)
-        name = arena_printf(a, ESCAPE_PREFIX "%s", name);
+        name = arena_printf(a, SQS_HEADER_ESCAPE_PREFIX "%s", name);
     write_header(w, name, x->value);
-    if (!slice_equal_text(x->type, "String")) write_header(w, TYPE_HEADER, x->type);
+    if (!slice_equal_text(x->type, "String")) write_header(w, SQS_HEADER_TYPE, x->type);
 }
 
 static struct slice scoped_id(const struct sqs_message *m, struct arena *a)
@@ -53,9 +47,10 @@ struct record sqs_record_of_message(const struct sqs_message *m, struct arena *a
     struct writer w;
     writer_init(&w, NULL);
     write_header(&w, ID_HEADER, m->id);
-    write_header(&w, SENT_HEADER, number_text(a, m->sent_ms));
+    if (m->sent_ms > 0) write_header(&w, SQS_HEADER_SENT, number_text(a, m->sent_ms));
     write_header(&w, SENDER_HEADER, m->sender);
     write_header(&w, TRACE_HEADER, m->trace_header);
+    write_header(&w, SQS_HEADER_SUBJECT, m->subject);
     if (m->is_fifo)
         write_header(&w, HEADER_DEDUP_ID, scoped_id(m, a));
     else
@@ -107,20 +102,21 @@ static void read_system_header(struct sqs_message *m, struct record_header h)
     if (slice_equal_text(h.key, ID_HEADER) && sqs_text_is_name(h.value)) m->id = h.value;
     if (slice_equal_text(h.key, SENDER_HEADER)) m->sender = h.value;
     if (slice_equal_text(h.key, TRACE_HEADER)) m->trace_header = h.value;
+    if (slice_equal_text(h.key, SQS_HEADER_SUBJECT)) m->subject = h.value;
     if (slice_equal_text(h.key, GROUP_HEADER) && !m->is_fifo) m->group_id = h.value;
     if (slice_equal_text(h.key, HEADER_DEDUP_ID))
         m->deduplication_id = sqs_text_last_part(h.value, ' ');
     if (slice_equal_text(h.key, DEAD_LETTER_PREFIX "topic") && topic_name_is_valid(h.value))
         m->source_queue = h.value;
     if (!staging_number_parse(h.value, &number)) return;
-    if (slice_equal_text(h.key, SENT_HEADER)) m->sent_ms = number;
+    if (slice_equal_text(h.key, SQS_HEADER_SENT)) m->sent_ms = number;
     if (slice_equal_text(h.key, DEAD_LETTER_PREFIX "delivery.count")) m->source_receives = number;
 }
 
 static bool is_system_header(const struct sqs_message *m, struct slice key)
 {
-    return sqs_text_strip_prefix(&key, "sqs:") || sqs_text_strip_prefix(&key, DEAD_LETTER_PREFIX) ||
-           slice_equal_text(key, HEADER_ID) ||
+    return sqs_text_strip_prefix(&key, SQS_HEADER_PREFIX) ||
+           sqs_text_strip_prefix(&key, DEAD_LETTER_PREFIX) || slice_equal_text(key, HEADER_ID) ||
            (m->is_fifo && slice_equal_text(key, HEADER_DEDUP_ID));
 }
 
@@ -130,11 +126,10 @@ static void read_headers(struct sqs_message *m, const struct record *r)
     struct sqs_attribute *last = NULL;
     struct record_header h;
     for (size_t i = 0; i < HEADERS_READ_MAX && record_header_next(&headers, &h); i++) {
-        if (last != NULL && slice_equal_text(h.key, TYPE_HEADER)) set_type(last, h.value);
+        if (last != NULL && slice_equal_text(h.key, SQS_HEADER_TYPE)) set_type(last, h.value);
         last = NULL;
-        if (sqs_text_strip_prefix(&h.key, ESCAPE_PREFIX) || !is_system_header(m, h.key))
-            last =
-                add_attribute(m, h.key, h.value, SQS_DELIVERED_ATTRIBUTES_MAX - ADDED_ATTRIBUTES);
+        if (sqs_text_strip_prefix(&h.key, SQS_HEADER_ESCAPE_PREFIX) || !is_system_header(m, h.key))
+            last = add_attribute(m, h.key, h.value, SQS_OWN_ATTRIBUTES_MAX);
         else
             read_system_header(m, h);
     }
@@ -151,7 +146,7 @@ static void read_record(struct sqs_message *m, const struct record *r, struct ar
 {
     read_headers(m, r);
     if (r->key.n > 0 && !(m->is_fifo && slice_equal(r->key, m->group_id)))
-        add_attribute(m, slice_of_text(KEY_ATTRIBUTE), r->key, SQS_DELIVERED_ATTRIBUTES_MAX);
+        add_attribute(m, slice_of_text(SQS_KEY_ATTRIBUTE), r->key, SQS_DELIVERED_ATTRIBUTES_MAX);
     if (slice_is_null(r->value))
         set_encoded_body(m, "null", slice_of_text(""));
     else if (!sqs_text_is_valid(r->value))
@@ -161,11 +156,12 @@ static void read_record(struct sqs_message *m, const struct record *r, struct ar
     sqs_message_sort_attributes(m);
 }
 
-static void omit_record(struct sqs_message *m, struct sqs_record_place place, const char *reason,
-                        struct arena *a)
+void sqs_record_omit(struct sqs_message *m, struct sqs_record_place place, const char *reason,
+                     struct arena *a)
 {
     const char *notice = arena_printf(a, "The record %s: topic=%s partition=%d offset=%" PRId64,
                                       reason, place.topic, place.partition, place.offset);
+    m->attributes_n = 0;
     set_encoded_body(m, "omitted", slice_of_text(notice));
 }
 
@@ -196,9 +192,9 @@ struct sqs_message sqs_record_to_message(const struct record *r, struct sqs_reco
     };
     if (m.is_fifo && r != NULL) m.group_id = group_of_key(r->key, a);
     if (r == NULL)
-        omit_record(&m, place, "cannot be decoded", a);
+        sqs_record_omit(&m, place, "cannot be decoded", a);
     else if (r->key.n + r->value.n + r->headers.n > SQS_DELIVERED_BYTES_MAX)
-        omit_record(&m, place, "is too large for SQS", a);
+        sqs_record_omit(&m, place, "is too large for SQS", a);
     else
         read_record(&m, r, a);
     if (slice_is_null(m.id)) m.id = derived_id(place, m.sent_ms, a);

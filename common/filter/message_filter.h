@@ -14,7 +14,11 @@ enum {
     FILTER_BYTES_MAX = 256 * 1024,
     FILTER_KEYS_MAX = 5,
     FILTER_COMBINATIONS_MAX = 150,
+    FILTER_WILDCARDS_MAX = 3, /* in one pattern */
+    FILTER_WILDCARD_POINTS_MAX = 100,
 };
+/* A body that is nested more deeply matches no filter. */
+enum { FILTER_DEPTH_MAX = 100 };
 
 enum filter_scope { FILTER_ON_ATTRIBUTES, FILTER_ON_BODY };
 
