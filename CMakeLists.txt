@@ -316,7 +316,7 @@ flotilla_library(cli_queues      DIR controller/cli/commands/queues      LIBS cl
 flotilla_library(cli_mirror      DIR controller/cli/commands/mirror      LIBS cli_group cli_records cli_security controller_inventory)
 flotilla_library(cli_remote      DIR controller/cli/commands/remote      LIBS cli_client)
 flotilla_library(cli_schema      DIR controller/cli/commands/schema      LIBS cli_client)
-flotilla_library(cli_cluster_file DIR controller/cli/commands/cluster_file LIBS cli_mirror cli_queues cli_schema cli_cluster)
+flotilla_library(cli_cluster_file DIR controller/cli/commands/cluster_file LIBS cli_mirror cli_queues cli_schema cli_cluster filter)
 flotilla_library(cli             DIR controller/cli SOURCES ${cli_gen}/commands.c LIBS cli_cluster cli_cluster_file cli_local cli_mirror cli_queues cli_remote cli_schema cli_security cli_transaction)
 
 if(FLOTILLA_QUICK) # the generated files are many and small, and their names cannot collide
