@@ -81,6 +81,7 @@ static void on_leadership(void *owner, struct partition *p)
     if (b->transactions != NULL) transaction_coordinator_on_change(b->transactions, p);
     if (b->mirrors != NULL) mirror_service_on_leadership(b->mirrors, p);
     if (b->tiering != NULL) tiering_service_on_leadership(b->tiering, p);
+    if (b->shares != NULL) share_service_on_leadership(b->shares, p);
     if (b->leader_channel != NULL) leader_channel_on_leaders(b->leader_channel);
     if (b->silent_brokers != NULL) silent_brokers_on_leadership(b->silent_brokers, p);
     if (b->agent != NULL) agent_on_leadership(b->agent, p);
@@ -121,6 +122,7 @@ static void on_metadata(void *owner)
     update_bucket_role(b);
     mirror_service_on_metadata(b->mirrors);
     staging_on_metadata(b->staging);
+    share_service_on_metadata(b->shares);
     tiering_service_on_metadata(b->tiering);
     offsets_loader_on_metadata(b->offsets_loader);
     if (b->agent != NULL)

@@ -27,6 +27,14 @@ static const struct {
                                     "or write to the target; see `flotilla acl paths`" },
     [FORWARD_WAIT_CHECK_TOPIC_MISSING] = { "check_topic_missing",
                                            "the check topic does not exist" },
+    [FORWARD_WAIT_FILTER_INVALID] = { "filter_invalid",
+                                      "the leader cannot parse the filter of a queue's subscription" },
+    [FORWARD_WAIT_SUBSCRIPTION_INVALID] = { "subscription_invalid",
+                                            "the topic has become a queue, or its subscriber is no "
+                                            "longer a queue" },
+    [FORWARD_WAIT_FEED_GROUP_UNAVAILABLE] = { "feed_group_unavailable",
+                                              "the coordinator of a subscription's feed group has "
+                                              "not responded, or cannot create the group" },
 };
 enum { ROWS = sizeof rows / sizeof *rows };
 

@@ -15,6 +15,9 @@ enum forward_wait {
     FORWARD_WAIT_TARGET_MISNAMED = 8,
     FORWARD_WAIT_OWNER_DENIED = 9,
     FORWARD_WAIT_CHECK_TOPIC_MISSING = 10,
+    FORWARD_WAIT_FILTER_INVALID = 11,
+    FORWARD_WAIT_SUBSCRIPTION_INVALID = 12,
+    FORWARD_WAIT_FEED_GROUP_UNAVAILABLE = 13,
 };
 
 /* A word for JSON and logs, and a clause for people. Both accept the numbers of newer versions. */

@@ -36,6 +36,7 @@ enum leader_call_kind {
     LEADER_CALL_REDRIVE = 13,           /* struct redrive_call */
     LEADER_CALL_LAG = 14,               /* struct lag_call */
     LEADER_CALL_SHARE_SILENT = 15,      /* struct share_silent_call */
+    LEADER_CALL_FEED = 16,              /* a record batch for a subscribed queue */
     LEADER_CALL_KINDS
 };
 

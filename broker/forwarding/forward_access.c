@@ -4,6 +4,7 @@
 
 #include "broker/forwarding/forwarder_impl.h"
 #include "broker/metadata/cluster_queues.h"
+#include "broker/metadata/cluster_subscriptions.h"
 #include "common/config/staging_topic.h"
 #include "common/rpc/authorize.h"
 #include "common/rpc/gate.h"
@@ -105,6 +106,19 @@ static bool delivers_to_its_queue(const struct forwarder *f, const struct cluste
     return queue != NULL && slice_equal_text(target, queue->name);
 }
 
+static bool may_feed(const struct forwarder *f, const struct cluster_topic *source,
+                     struct slice queue)
+{
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX); /* in proportion to the setting */
+    const struct subscription *s =
+        cluster_subscription(cluster_topic_by_name(f->opts.cluster, queue), source->name, &arena);
+    bool may = s != NULL && (s->owner.n == 0 ||
+                             may_copy(f, COPY_PATH_DEAD_LETTERS, s->owner, false, source, queue));
+    arena_close(&arena);
+    return may;
+}
+
 bool forward_access_allows(const struct forwarder *f, struct partition *p,
                            const struct forward_intent *intent)
 {
@@ -112,6 +126,7 @@ bool forward_access_allows(const struct forwarder *f, struct partition *p,
     const struct cluster_topic *source =
         cluster_topic_by_id(f->opts.cluster, partition_spec(p)->id.topic_id);
     if (source == NULL) return false; /* its settings have not arrived yet */
+    if (type->is_feed) return may_feed(f, source, intent->target);
     if (type->owner_of != NULL)
         return may_copy(f, COPY_PATH_DEAD_LETTERS, type->owner_of(intent->context), true, source,
                         intent->target);

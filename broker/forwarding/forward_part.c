@@ -16,6 +16,14 @@ void forward_copy_add_header(struct forward_copy *copy, struct slice key, struct
     copy->headers_n++;
 }
 
+void forward_copy_set(struct forward_copy *copy, const struct record *r)
+{
+    copy->key = r->key;
+    copy->value = r->value;
+    if (r->headers_n > 0) write_raw(&copy->headers, r->headers);
+    copy->headers_n += r->headers_n;
+}
+
 static size_t records_bytes_max(const struct topic_config *config)
 {
     size_t batch_bytes = (size_t)config->max_message_bytes;
@@ -59,11 +67,13 @@ static bool add_item(struct builder *b, uint32_t i, const struct record *origina
                                  .original = original,
                                  .is_original_forwarded = part->is_original_forwarded };
     writer_init(&copy.headers, NULL);
+    arena_init(&copy.arena, SIZE_MAX);
     if (part->n == 0) part->first = i;
     bool needs_copy = part->is_move && copy.item.offset >= part->kept_offset;
     bool has_copy = (original != NULL || !needs_copy) && part->compose(&copy);
     bool is_added = has_copy ? append_copy(b, &copy) : part->n == 0 && !needs_copy;
     writer_close(&copy.headers);
+    arena_close(&copy.arena);
     return is_added;
 }
 

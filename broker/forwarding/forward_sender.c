@@ -22,6 +22,7 @@
 #include "broker/forwarding/forward_originals.h"
 #include "broker/forwarding/forward_part.h"
 #include "broker/forwarding/forwarder_impl.h"
+#include "broker/metadata/cluster_subscriptions.h"
 #include "broker/partition/partition_queue.h"
 #include "common/base/assert.h"
 
@@ -99,7 +100,8 @@ static void advance(struct forward_sender *s, uint32_t next)
 }
 
 /* Dead letters go only to the topic that their group names now, because only that path has an owner.
- * No user can take over a redrive. */
+ * No user can take over a redrive. A subscription waits for a denied owner, because a new intent would
+ * repeat what this one has sent. */
 static bool must_abandon(struct forward_sender *s, const struct forward_source *source,
                          uint64_t *version)
 {
@@ -108,7 +110,12 @@ static bool must_abandon(struct forward_sender *s, const struct forward_source *
     if (source->target_id_of == NULL) return false;
     struct uuid target_id = source->target_id_of(intent->context, version);
     if (uuid_is_zero(target_id)) return false;
-    if (cluster_topic_by_id(cluster, target_id) == NULL) return true;
+    const struct cluster_topic *target = cluster_topic_by_id(cluster, target_id);
+    if (target == NULL) return true;
+    if (source->is_feed)
+        return target->is_deleting ||
+               !subscriptions_have(cluster_subscriptions_text(target),
+                                   slice_of_text(partition_spec(s->partition)->topic));
     if (source->is_redrive) return !forward_access_allows(s->forwarder, s->partition, intent);
     const struct group_config *c = cluster_group_config(cluster, source->group_of(intent->context));
     return !slice_equal_text(intent->target, c->dead_letter_topic);
@@ -189,7 +196,8 @@ static void call_target(struct forward_sender *s, struct buf *take_batch)
     take_batch->account = s->forwarder->opts.account; /* a job must not touch an account */
     account_add(take_batch->account, take_batch->size_bytes);
     s->state = SENDER_CALLING;
-    s->call = (struct leader_call){ .kind = LEADER_CALL_FORWARD,
+    bool is_feed = forwarder_source_of(s->forwarder, &s->open->intent)->is_feed;
+    s->call = (struct leader_call){ .kind = is_feed ? LEADER_CALL_FEED : LEADER_CALL_FORWARD,
                                     .topic_id = t->topic_id,
                                     .partition = s->open->partition,
                                     .timeout_ms = CALL_TIMEOUT_MS,

@@ -2,10 +2,13 @@
 
 #include <stdlib.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 
 /* A batch has 15 bits of producer epoch and 31 bits of sequence for the number. */
 #define SEQUENCE_MAX (UINT64_C(1) << 45)
+
+enum { OPEN_INTENTS_MAX = FORWARD_INTENTS_MAX + FORWARD_FEED_INTENTS_MAX };
 
 struct open_intent *open_intent_ref(struct open_intent *o)
 {
@@ -116,14 +119,12 @@ struct open_intent *forward_state_find(const struct forward_state *s, struct sli
 struct buf *forward_state_save(const struct forward_state *s)
 {
     if (s->producer_id == 0) return NULL;
-    struct forward_stored_intent intents[FORWARD_INTENTS_MAX];
+    ARRAY_OF(struct forward_stored_intent) intents = { 0 };
     struct forward_snapshot snapshot = { .producer_id = s->producer_id,
                                          .next_sequence = s->next_sequence,
-                                         .term = s->term,
-                                         .intents.at = intents };
+                                         .term = s->term };
     for (const struct open_intent *o = NULL; (o = forward_state_next(s, o)) != NULL;) {
-        ASSERT(snapshot.intents.n < FORWARD_INTENTS_MAX);
-        intents[snapshot.intents.n++] = (struct forward_stored_intent){
+        struct forward_stored_intent stored = {
             .source = (int8_t)o->intent.source,
             .target = o->intent.target,
             .partition = o->partition,
@@ -133,10 +134,15 @@ struct buf *forward_state_save(const struct forward_state *s)
             .context = o->intent.context,
             .items = { .at = o->intent.items, .n = o->intent.n },
         };
+        ARRAY_APPEND(&intents, stored);
     }
+    ASSERT(intents.n <= OPEN_INTENTS_MAX);
+    snapshot.intents.at = intents.at;
+    snapshot.intents.n = (uint32_t)intents.n;
     struct writer w;
     writer_init(&w, NULL);
     forward_snapshot_encode(&w, 0, &snapshot);
+    ARRAY_FREE(&intents);
     struct buf *bytes = writer_finish_buf(&w);
     ASSERT(bytes != NULL);
     return bytes;
@@ -149,7 +155,7 @@ enum status forward_state_load(struct forward_state *s, struct slice bytes)
     struct arena arena;
     arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
     forward_snapshot_decode(&r, 0, &arena, &snapshot);
-    bool is_valid = reader_done(&r) == STATUS_OK && snapshot.intents.n <= FORWARD_INTENTS_MAX &&
+    bool is_valid = reader_done(&r) == STATUS_OK && snapshot.intents.n <= OPEN_INTENTS_MAX &&
                     producer_id_is_forwarder(snapshot.producer_id);
     for (uint32_t i = 0; is_valid && i < snapshot.intents.n; i++) {
         const struct forward_stored_intent *stored = &snapshot.intents.at[i];

@@ -122,7 +122,29 @@ static void serve_batch(void *owner, struct partition *p, struct slice body,
     partition_append_start(p, &a->append);
 }
 
+static bool is_repeat(const struct partition *p, struct slice body)
+{
+    struct record_batch b;
+    return record_batch_view(body, &b) == STATUS_OK &&
+           ((uint64_t)(uint16_t)b.producer_epoch << FORWARDER_SEQUENCE_BITS) +
+                   (uint32_t)b.base_sequence <
+               producers_forwarded_end(partition_producers(p), b.producer_id);
+}
+
+/* Unlike a dead letter or a delayed message, a subscription's record frees no space at its source. It
+ * therefore waits whenever a client's message would. */
+static void serve_feed(void *owner, struct partition *p, struct slice body,
+                       struct leader_caller caller)
+{
+    const struct forwarder *f = owner;
+    if ((partition_queue_is_full(p) || catalog_disk_is_low(f->opts.catalog)) && !is_repeat(p, body))
+        leader_reply(caller, KAFKA_STORAGE_ERROR, NULL);
+    else
+        serve_batch(owner, p, body, caller);
+}
+
 void forward_target_serve(struct forwarder *f)
 {
     leader_channel_serve(f->opts.channel, LEADER_CALL_FORWARD, serve_batch, f);
+    leader_channel_serve(f->opts.channel, LEADER_CALL_FEED, serve_feed, f);
 }

@@ -23,6 +23,7 @@ struct lane {
     struct forwarding *forwarding;
     char target[LIMIT_TOPIC_NAME + 1];
     enum lane_state state;
+    bool is_feed;               /* its intent is that of a subscription */
     bool is_wanted;             /* a source has asked for it since the last retry */
     enum forward_wait refusal;  /* why the source was last turned away from an idle lane */
     enum forward_wait reported; /* in the log */
@@ -89,14 +90,16 @@ static void lane_free(struct lane *lane)
     free(lane);
 }
 
-static size_t busy_lanes(const struct forwarding *x)
+/* Subscriptions have their own limit, so that no number of full queues holds up another one. */
+static bool has_room(const struct forwarding *x, const struct forward_source *source)
 {
     size_t n = 0;
     LIST_FOR_EACH(node, &x->lanes)
     {
-        n += LIST_ENTRY(node, struct lane, node)->state != LANE_IDLE;
+        const struct lane *lane = LIST_ENTRY(node, struct lane, node);
+        n += lane->state != LANE_IDLE && lane->is_feed == source->is_feed;
     }
-    return n;
+    return n < (source->is_feed ? FORWARD_FEED_INTENTS_MAX : FORWARD_INTENTS_MAX);
 }
 
 static void lane_enter(struct lane *lane, enum lane_state state)
@@ -237,9 +240,10 @@ static struct lane *claim_lane(struct partition *p, const struct forward_intent 
     if (!x->is_leading) return NULL;
     struct lane *lane = lane_of(x, intent->target);
     lane->is_wanted = true;
-    if (lane->state != LANE_IDLE || busy_lanes(x) >= FORWARD_INTENTS_MAX) return NULL;
-    *topic = forward_target_find(x->forwarder, forwarder_source_of(x->forwarder, intent),
-                                 intent->target, &lane->refusal);
+    const struct forward_source *source = forwarder_source_of(x->forwarder, intent);
+    if (lane->state != LANE_IDLE || !has_room(x, source)) return NULL;
+    lane->is_feed = source->is_feed;
+    *topic = forward_target_find(x->forwarder, source, intent->target, &lane->refusal);
     return *topic != NULL ? lane : NULL;
 }
 
@@ -386,8 +390,11 @@ static void lead(void *state)
 {
     struct forwarding *x = state;
     x->is_leading = true;
-    for (struct open_intent *o = NULL; (o = forward_state_next(&x->state, o)) != NULL;)
-        lane_enter(lane_of(x, o->intent.target), LANE_OPEN);
+    for (struct open_intent *o = NULL; (o = forward_state_next(&x->state, o)) != NULL;) {
+        struct lane *lane = lane_of(x, o->intent.target);
+        lane->is_feed = forwarder_source_of(x->forwarder, &o->intent)->is_feed;
+        lane_enter(lane, LANE_OPEN);
+    }
 }
 
 static void resign(void *state)
@@ -528,10 +535,11 @@ struct forwarder *forwarder_new(const struct forwarder_opts *opts)
     batch_map_budget_init(&f->map_budget, BATCH_MAPS_BYTES_MAX);
     partition_shard_extend(catalog_shard(opts->catalog), EXTENSION_FORWARD, &extension, f);
     forward_target_serve(f);
-    metrics_read(opts->metrics, METRIC_GAUGE, "forward_oldest_seconds",
-                 "How long delayed messages, check requests or dead letters of the topic have "
-                 "waited for their target, in the partitions that this broker leads.",
-                 (const char *[]){ "topic" }, 1, read_oldest, f);
+    metrics_read(
+        opts->metrics, METRIC_GAUGE, "forward_oldest_seconds",
+        "How long delayed messages, check requests, dead letters or subscribed records of "
+        "the topic have waited for their target, in the partitions that this broker leads.",
+        (const char *[]){ "topic" }, 1, read_oldest, f);
     return f;
 }
 

@@ -1,5 +1,5 @@
-/* Copies records from a partition to another topic exactly once. Dead letters, delayed messages and
- * check requests all travel this way.
+/* Copies records from a partition to another topic exactly once. Dead letters, delayed messages,
+ * check requests and the messages of subscriptions all travel this way.
  *
  * 1. A source, which is an extension of the partition, submits a list of offsets on the leader.
  * 2. That list commits as an intent (ENTRY_FORWARD), and every replica calls the source's `take`.
@@ -12,7 +12,7 @@
  *
  * From feature level 6, dead letters and redrives are bound to their target's id. If that topic is
  * deleted, its group no longer names it, or a redrive's owner is denied, step 4 abandons the intent, and
- * every replica calls the source's `undo`.
+ * every replica calls the source's `undo`. So does the end of a subscription or of its queue.
  *
  * Owned by struct broker and used only on the event loop. */
 #ifndef FLOTILLA_BROKER_FORWARDING_FORWARDER_H
@@ -31,7 +31,8 @@ enum {
     FORWARD_ITEMS_MAX = 4096,
     FORWARD_CONTEXT_BYTES_MAX = 3 << 20, /* 1 MiB below feature level 8 */
     FORWARD_INTENTS_MAX = 64,            /* open in one partition; a further one waits */
-    FORWARD_RECORD_BYTES_MAX = 16 << 20, /* a larger original is not read */
+    FORWARD_FEED_INTENTS_MAX = LIMIT_SUBSCRIPTIONS_PER_TOPIC, /* besides those; feature level 8 */
+    FORWARD_RECORD_BYTES_MAX = 16 << 20,                      /* a larger original is not read */
 };
 
 struct forward_intent {
@@ -57,12 +58,15 @@ struct forward_copy {
     const struct record *original; /* NULL if it is no longer in the log, or is too large */
     bool is_original_forwarded;    /* a forwarder has written it, and no client */
     struct slice key, value;       /* null at first; they may point into the original */
+    struct arena arena;            /* or into this, which has no limit */
     /* private */
     struct writer headers;
     uint32_t headers_n;
 };
 /* The bytes are copied. */
 void forward_copy_add_header(struct forward_copy *copy, struct slice key, struct slice value);
+/* Takes the key and the value of `r`, and adds its headers. */
+void forward_copy_set(struct forward_copy *copy, const struct record *r);
 
 /* `state` is the source's extension of the partition, which must exist before its first intent. */
 struct forward_source {
@@ -96,6 +100,7 @@ struct forward_source {
     /* Retention keeps the originals until their intent is closed. Queue retention always does. */
     bool pins_log;
     bool is_redrive; /* its batches get BATCH_REDRIVEN */
+    bool is_feed;    /* the target's subscription to the source's topic names the owner */
 };
 
 struct forwarder_opts {

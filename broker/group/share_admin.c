@@ -3,6 +3,7 @@
 
 #include "broker/metadata/cluster_mirrors.h"
 #include "broker/metadata/cluster_restore.h"
+#include "broker/metadata/cluster_subscriptions.h"
 #include "common/base/barrier.h"
 #include "common/base/queue_names.h"
 #include "proto/gen/mirror_tables.h"
@@ -60,13 +61,18 @@ static enum kafka_error finish_items(struct share_group *g, struct share_wait *w
     return KAFKA_NONE;
 }
 
-static void store_and_await(struct share_group *g, struct share_offsets_change *c)
+void share_group_store_and_await(struct share_group *g, struct share_wait *w)
 {
     share_group_write(g, SHARE_WRITE_GROUP, NULL);
-    c->wait.own_write = g->writes_started;
+    w->own_write = g->writes_started;
+    share_group_await(g, w, CONFIRMATION_WAIT_MS);
+}
+
+static void store_and_await(struct share_group *g, struct share_offsets_change *c)
+{
     c->wait.is_ready = are_items_confirmed;
     c->wait.proceed = finish_items;
-    share_group_await(g, &c->wait, CONFIRMATION_WAIT_MS);
+    share_group_store_and_await(g, &c->wait);
 }
 
 static bool names_deleting_topic(const struct share_group *g, const struct share_offsets_change *c)
@@ -191,14 +197,16 @@ enum kafka_error share_group_open_queue(struct desk *d, struct share_offsets_cha
 }
 
 /* A queue's group looks unused, but without its state every deleted message would return. Without
- * the group of a topic's redrives, a mirror would not know which dead letters have moved. */
+ * the group of a topic's redrives, a mirror would not know which dead letters have moved. A subscription
+ * would forward its records again. */
 static bool is_own_queue(const struct share_group *g, const struct share_topic *t)
 {
     const struct cluster_topic *topic =
         t != NULL ? cluster_topic_by_id(cluster_of(g), t->topic_id) : NULL;
     return topic != NULL && !topic->is_deleting &&
            (slice_equal_text(g->id, topic->config.queue_group) ||
-            queue_name_is(g->id, topic->name, REDRIVE_GROUP_SUFFIX));
+            queue_name_is(g->id, topic->name, REDRIVE_GROUP_SUFFIX) ||
+            cluster_has_feed(cluster_of(g), g->id, t->name));
 }
 
 enum kafka_error share_group_delete_offsets(struct desk *d, struct share_offsets_change *c)
@@ -297,10 +305,14 @@ void share_group_sweep(struct desk *d, struct slice group_id)
     struct share_group *g = NULL;
     char name[TRACE_ESCAPED_SIZE];
     if (share_group_open(d, group_id, &g) != KAFKA_NONE || g->members.n > 0) return;
-    if (share_topics_check(&g->topics, opts->cluster) && cluster_restore_id(opts->cluster) == 0)
-        initialize_added_partitions(g);
+    if (share_topics_check(&g->topics, opts->cluster) && cluster_restore_id(opts->cluster) == 0) {
+        if (is_feed_group(group_id))
+            share_feed_sweep(g);
+        else
+            initialize_added_partitions(g);
+    }
     if (has_no_state(g, NULL) && list_is_empty(&g->awaiting_topics) &&
-        (has_lost_its_topic(g) ||
+        (has_lost_its_topic(g) || is_feed_group(group_id) ||
          g->empty_since_ms <= env_wall_ms(opts->env) - coordinator_offsets_retention(opts).ms)) {
         TRACE_INFO(opts->env->trace, "unused share group expired share_group=%s",
                    trace_escape(group_id, name));

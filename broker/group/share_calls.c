@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "broker/metadata/cluster_subscriptions.h"
 #include "common/base/assert.h"
 
 enum { START_LATEST = -1, START_EARLIEST = -2 };
@@ -50,11 +51,13 @@ static struct share_call call_of(const struct share_calls_opts *opts, const stru
     call.state_epoch = opts->topics->state_epoch;
     if (t->is_deleting) {
         call.action = SHARE_ACTION_DELETE;
+        /* The leader must not apply the old filter to the state of a later subscription. */
+        if (is_feed_group(opts->group_id)) call.metadata_version = opts->metadata_version;
         return call;
     }
-    if (slot->start_offset == SHARE_START_QUEUE) {
+    if (slot->start_offset == SHARE_START_QUEUE || slot->start_offset == SHARE_START_FEED) {
         call.action = SHARE_ACTION_INITIALIZE;
-        call.start_offset = START_EARLIEST;
+        call.start_offset = slot->start_offset == SHARE_START_FEED ? START_LATEST : START_EARLIEST;
         return call;
     }
     call.action = slot->start_offset == SHARE_START_UNLESS_KNOWN ? SHARE_ACTION_INITIALIZE

@@ -21,10 +21,11 @@ struct share_calls_reply {
 
 struct share_calls_opts {
     struct leader_channel *channel;
-    /* These four are read only during share_calls_start. */
+    /* These five are read only during share_calls_start. */
     struct slice group_id;
     const struct group_config *config;
     int64_t wall_ms;
+    uint64_t metadata_version;
     const struct share_topics *topics;
     /* Runs once for each call, never from inside share_calls_start. It may free the calls. */
     void (*on_reply)(void *owner, const struct share_calls_reply *reply);

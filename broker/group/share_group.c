@@ -510,6 +510,7 @@ static void update_calls(struct share_group *g)
         .group_id = g->id,
         .config = cluster_group_config(opts->cluster, g->id),
         .wall_ms = env_wall_ms(opts->env),
+        .metadata_version = cluster_version(opts->cluster),
         .topics = &g->topics,
         .on_reply = on_reply,
         .owner = g,

@@ -81,4 +81,9 @@ void share_group_expire(struct share_group *g);
 /* Gives every member a whole session from now. */
 void share_group_renew_sessions(struct share_group *g);
 
+/* share_admin.c: writes the group, and waits for the partitions. The caller sets is_ready and proceed. */
+void share_group_store_and_await(struct share_group *g, struct share_wait *w);
+/* share_feed.c: initializes added partitions, and deletes the state of ended subscriptions. */
+void share_feed_sweep(struct share_group *g);
+
 #endif

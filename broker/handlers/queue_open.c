@@ -4,6 +4,7 @@
 
 #include "broker/handlers/share_requests.h"
 #include "broker/metadata/auto_create.h"
+#include "broker/metadata/cluster_subscriptions.h"
 #include "common/base/queue_names.h"
 #include "common/config/internal_topic.h"
 
@@ -32,6 +33,8 @@ bool queue_open_decode(struct slice body, struct queue_open_call *out)
     return reader_ok(&r) && out->group_id.n > 0;
 }
 
+static_assert(sizeof FEED_GROUP_SUFFIX <= sizeof REDRIVE_GROUP_SUFFIX, "both fit group_id");
+
 struct opening {
     struct leader_caller caller;
     struct share_offsets_change change;
@@ -55,7 +58,9 @@ static enum kafka_error start(struct broker *b, struct opening *o, const struct 
     const struct cluster_topic *t = cluster_topic_by_id(b->cluster, q->topic_id);
     if (t == NULL || t->is_deleting ||
         !(slice_equal_text(q->group_id, t->config.queue_group) ||
-          queue_name_is(q->group_id, t->name, REDRIVE_GROUP_SUFFIX)))
+          queue_name_is(q->group_id, t->name, REDRIVE_GROUP_SUFFIX) ||
+          (cluster_has_feed(b->cluster, q->group_id, slice_of_text(t->name)) &&
+           !share_feed_is_mirrored(b->cluster, q->group_id))))
         return KAFKA_UNKNOWN_TOPIC_ID;
     slice_to_text(q->group_id, o->group_id, sizeof o->group_id);
     slice_to_text(slice_of_text(t->name), o->topic, sizeof o->topic);

@@ -23,7 +23,7 @@ static const struct {
     { KAFKA_INVALID_GROUP_ID, "The group id is empty." },
     { KAFKA_NON_EMPTY_GROUP,
       "The share group has members. Stop its consumers first. To delete the state of a queue, remove " TOPIC_QUEUE_GROUP
-      " from its topic too." },
+      " from its topic too. The state of a subscription ends with flotilla queue unsubscribe." },
     { KAFKA_UNKNOWN_MEMBER_ID, "The share group has no such member. Join it with epoch 0." },
     { KAFKA_FENCED_MEMBER_EPOCH, "The member epoch is not the current one. Join with epoch 0." },
     { KAFKA_GROUP_MAX_SIZE_REACHED,

@@ -3,6 +3,7 @@
 #include "broker/metadata/cluster_changes.h"
 
 #include "broker/metadata/cluster_impl.h"
+#include "broker/metadata/cluster_subscriptions.h"
 #include "common/base/order.h"
 
 /* ---- indexes ---- */
@@ -32,6 +33,12 @@ static void update_indexes(struct cluster *c, const struct cluster_topic *t,
     update(&c->by_target, target_of(t), t);
     update(&c->by_queue_group, t->config.queue_group, t);
     update(&c->by_plain_name, plain_name(t->name, plain), t);
+    for (struct slice list = cluster_subscriptions_text(t), topic;
+         subscriptions_next_topic(&list, &topic);) {
+        if (topic.n > LIMIT_TOPIC_NAME) continue;
+        slice_to_text(topic, plain, sizeof plain);
+        update(&c->by_subscription, plain, t);
+    }
 }
 
 struct topic_matches cluster_staging_topics_of(const struct cluster *c, const char *target)
@@ -55,6 +62,7 @@ void cluster_changes_clear(struct cluster *c)
     topic_index_clear(&c->by_target);
     topic_index_clear(&c->by_queue_group);
     topic_index_clear(&c->by_plain_name);
+    topic_index_clear(&c->by_subscription);
     ARRAY_FREE(&c->changes.topics);
 }
 

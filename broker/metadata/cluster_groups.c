@@ -50,6 +50,7 @@ static const struct cluster_group *next_source(const struct cluster *c, struct s
     const struct cluster_group *own = g == NULL ? group_find(c, group_id) : NULL;
     if (own != NULL || c->group_prefix_bytes_max == 0 ||
         queue_name_before(group_id, SQS_GROUP_SUFFIX).n > 0 ||
+        queue_name_before(group_id, FEED_GROUP_SUFFIX).n > 0 ||
         queue_name_before(group_id, REDRIVE_GROUP_SUFFIX).n > 0)
         return own;
     char key[LIMIT_CONFIGURED_GROUP_ID];

@@ -58,6 +58,7 @@ struct cluster {
     size_t controllers_n;
     struct config_texts configs;
     struct topic_index by_target, by_queue_group, by_plain_name; /* of the active topics */
+    struct topic_index by_subscription;                          /* likewise */
     struct cluster_changes changes;
     uint64_t visits;
     struct cluster_group *groups;

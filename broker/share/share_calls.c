@@ -9,12 +9,14 @@
  * that harmless. */
 #include <stdlib.h>
 
+#include "broker/metadata/cluster_subscriptions.h"
 #include "broker/partition/partition_find.h"
 #include "broker/partition/partition_queue.h"
 #include "broker/share/redrive.h"
 #include "broker/share/share_impl.h"
 #include "broker/share/share_readers.h"
 #include "common/base/feature_level.h"
+#include "common/base/order.h"
 #include "proto/gen/share_calls.h"
 
 enum { START_LATEST = -1 };
@@ -215,7 +217,9 @@ static void write_replacement(struct served_call *c, struct share_partition *sp,
                               const struct offset_set *finished)
 {
     struct share_ranges ranges = share_ranges_of_finished(finished);
-    bool has_level_8 = cluster_feature_level(c->service->opts.cluster) >= FEATURE_LEVEL_8;
+    /* The progress of a subscription says nothing about where a share group should start. */
+    bool has_history = cluster_feature_level(c->service->opts.cluster) >= FEATURE_LEVEL_8 &&
+                       !is_feed_group(c->request.group_id);
     bool is_skip = c->request.action == SHARE_ACTION_INITIALIZE &&
                    c->request.start_timestamp_ms != TIMESTAMP_EARLIEST_IF_UNREAD &&
                    (uint64_t)offset > partition_next_log_start(c->partition);
@@ -225,8 +229,8 @@ static void write_replacement(struct served_call *c, struct share_partition *sp,
                                           .epoch = c->request.state_epoch,
                                           .start_offset = offset,
                                           .ranges = { .at = ranges.at, .n = (uint32_t)ranges.n },
-                                          .is_skip = has_level_8 && is_skip,
-                                          .keeps_history = has_level_8 &&
+                                          .is_skip = has_history && is_skip,
+                                          .keeps_history = has_history &&
                                                            c->request.action == SHARE_ACTION_DELETE,
                                       });
     free(ranges.at);
@@ -351,6 +355,17 @@ static void start_behind_history(struct served_call *c)
     }
 }
 
+/* A new subscription gets the open transactions, which may commit after it has begun. One that has lost
+ * its state to a concurrent deletion resumes there, and does not get the whole log again. */
+static int64_t start_of_feed(const struct served_call *c)
+{
+    const struct share_partition *sp = partition_extension_attach(c->partition, EXTENSION_SHARE);
+    struct partition_facts facts;
+    partition_facts(c->partition, &facts);
+    if (c->request.start_offset == START_LATEST) return (int64_t)facts.last_stable_offset;
+    return max_i64(share_state_deleted_offset(&sp->state, c->request.group_id), 0);
+}
+
 static void serve_replacement(struct served_call *c)
 {
     int64_t timestamp_ms = c->request.start_timestamp_ms;
@@ -360,6 +375,8 @@ static void serve_replacement(struct served_call *c)
                share_is_queue_group(c->partition, c->request.group_id)) {
         replace_state(c,
                       0); /* a share consumer that comes first must not skip the queue's messages */
+    } else if (c->request.action == SHARE_ACTION_INITIALIZE && is_feed_group(c->request.group_id)) {
+        replace_state(c, start_of_feed(c));
     } else if (timestamp_ms == TIMESTAMP_EARLIEST_IF_UNREAD) {
         start_behind_history(c);
     } else if (timestamp_ms < 0 || c->request.action == SHARE_ACTION_DELETE) {
@@ -377,7 +394,9 @@ static void serve_replacement(struct served_call *c)
 
 static void serve(struct served_call *c, const struct partition_facts *facts)
 {
-    struct share_delivery *d = share_delivery_find(c->partition, c->request.group_id);
+    const struct share_partition *sp = partition_extension(c->partition, EXTENSION_SHARE);
+    struct share_delivery *d =
+        sp != NULL ? share_partition_delivery(sp, c->request.group_id) : NULL;
     c->reply.discarded_end_offset = (int64_t)offset_set_end(partition_discarded(c->partition));
     switch (c->request.action) {
     case SHARE_ACTION_INITIALIZE:
@@ -417,7 +436,8 @@ void share_serve_call(void *service, struct partition *p, struct slice body,
     struct partition_facts facts;
     if (!reader_ok(&r) || c->request.group_id.n == 0 || c->request.group_id.n > INT16_MAX)
         call_end(c, KAFKA_INVALID_REQUEST);
-    else if (!is_serving(c, &facts) || cluster_version(c->service->opts.cluster) == 0)
+    else if (!is_serving(c, &facts) ||
+             cluster_version(c->service->opts.cluster) < max_u64(c->request.metadata_version, 1))
         call_end(c, LEADER_REPLY_RETRY);
     else
         serve(c, &facts);

@@ -16,6 +16,7 @@
 #include "broker/forwarding/forward_access.h"
 #include "broker/forwarding/forward_state.h"
 #include "broker/share/dead_letter.h"
+#include "broker/share/feed.h"
 #include "broker/share/redrive.h"
 #include "broker/share/share_impl.h"
 
@@ -177,6 +178,7 @@ static void on_ready(void *state)
     struct share_partition *sp = state;
     share_dead_letters_submit(sp);
     if (sp->redrive != NULL) redrive_step(sp->redrive);
+    feed_step(sp->feed);
 }
 
 static bool accepts_target(const struct cluster_topic *target)
@@ -280,6 +282,7 @@ static bool compose(struct forward_copy *copy)
 
 static const struct forward_source *variant_of(struct slice context)
 {
+    if (feed_has_format(context)) return &feed_source;
     return redrive_has_format(context) ? &redrive_source : &share_dead_letter_source;
 }
 

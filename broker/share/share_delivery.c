@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "broker/partition/partition_gap.h"
+#include "broker/share/feed.h"
 #include "broker/share/share_impl.h"
 
 static void on_timer(struct env_timer *t);
@@ -260,6 +261,11 @@ void share_delivery_apply(struct share_delivery *d, const struct share_range_arr
 {
     struct share_window *w = &d->window;
     uint64_t now_ms = env_now_ms(share_env(d));
+    if (d->is_feed && feed_start_offset(d->state) > w->end_offset) {
+        share_rate_add(&d->finished, now_ms,
+                       (uint64_t)(feed_start_offset(d->state) - w->end_offset));
+        w->end_offset = feed_start_offset(d->state);
+    }
     for (uint32_t i = 0; i < ranges->n; i++) {
         const struct share_range *range = &ranges->at[i];
         if (share_outcome_is_hold(range->outcome)) continue;
@@ -315,8 +321,10 @@ struct share_delivery *share_delivery_new(struct share_partition *sp,
     list_init(&d->load_watches);
     list_init(&d->polls.waiting);
     struct failure_time now = failure_time_now(d);
-    for (size_t i = 0; i < state->ranges.n; i++) restore_range(d, &state->ranges.at[i], &now);
-    d->window.end_offset = state->frontier;
+    d->is_feed = is_feed_group(state->group_id);
+    for (size_t i = 0; !d->is_feed && i < state->ranges.n; i++)
+        restore_range(d, &state->ranges.at[i], &now);
+    d->window.end_offset = d->is_feed ? feed_start_offset(state) : state->frontier;
     return d;
 }
 

@@ -34,7 +34,9 @@ enum share_counter {
 struct share_service {
     struct share_service_opts opts;
     struct share_sessions *sessions;
-    struct list led; /* struct share_partition */
+    struct list led;              /* struct share_partition */
+    struct list feeding;          /* those of them that have a feed */
+    struct feed_plan *feed_plans; /* a hash table of the current ones, by topic id */
     struct share_jobs jobs;
     struct share_losses losses;
     struct share_findings_scan scan;
@@ -56,7 +58,8 @@ struct share_partition {
     struct share_keys keys;
     struct redrive *redrive; /* NULL unless the partition has had one */
     /* The rest is used only while the replica leads. */
-    struct list led_node;
+    struct list led_node, feeding_node;
+    struct feed *feed;                 /* NULL unless a queue subscribes to the topic */
     struct share_delivery *deliveries; /* a hash table by group id, with every group of `state` */
     size_t unfinished;                 /* records of all deliveries */
     struct share_retention retention;
@@ -123,6 +126,7 @@ struct share_delivery {
         is_retry_turn; /* in a FIFO queue: the last group got first deliveries while retries waited */
     struct share_delay *delay; /* NULL unless it is a FIFO queue with a delay */
     bool is_queue_open;
+    bool is_feed; /* of a subscription: the window stays empty, and ends at the start offset */
     int64_t checked_end_offset; /* of the window, at the last retention check */
     int64_t seen_record_end;    /* share_delivery_skip_markers has found a record just below it */
     bool is_seeking_record;     /* that function waits for the reader */
@@ -279,6 +283,11 @@ void share_moves_undo(struct share_partition *sp, struct slice group_id, int64_t
 /* share_calls.c: the handler of LEADER_CALL_SHARE */
 void share_serve_call(void *service, struct partition *p, struct slice body,
                       struct leader_caller caller);
+
+/* share_retention.c: starts a call with a queue_open_call for this partition. The caller sets the kind
+ * and the callback. Returns false, without a callback, if __consumer_offsets is missing. */
+bool share_call_coordinator(const struct share_partition *sp, struct slice group_id,
+                            struct leader_call *call);
 
 /* share_metrics.c */
 void share_metrics_open(struct share_service *s);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "broker/forwarding/forward_state.h"
+#include "broker/share/feed.h"
 #include "broker/share/redrive.h"
 #include "broker/share/share_impl.h"
 
@@ -54,7 +55,7 @@ void share_moves_restore(struct share_partition *sp)
     for (const struct open_intent *o = NULL; (o = forwarder_next_open(sp->partition, o)) != NULL;) {
         struct slice group_id, context = o->intent.context;
         int64_t generation;
-        if (o->intent.source != EXTENSION_SHARE ||
+        if (o->intent.source != EXTENSION_SHARE || feed_has_format(context) ||
             !(share_dead_letters_mover(context, &group_id, &generation) ||
               redrive_mover(context, &group_id, &generation)))
             continue;

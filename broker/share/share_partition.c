@@ -2,6 +2,7 @@
  * The leader also keeps a struct share_delivery for each group. */
 #include <stdlib.h>
 
+#include "broker/share/feed.h"
 #include "broker/share/redrive.h"
 #include "broker/share/share_impl.h"
 #include "broker/share/share_readers.h"
@@ -19,7 +20,8 @@ struct share_delivery *share_partition_delivery(const struct share_partition *sp
 struct share_delivery *share_delivery_find(const struct partition *p, struct slice group_id)
 {
     const struct share_partition *sp = partition_extension(p, EXTENSION_SHARE);
-    return sp != NULL ? share_partition_delivery(sp, group_id) : NULL;
+    struct share_delivery *d = sp != NULL ? share_partition_delivery(sp, group_id) : NULL;
+    return d != NULL && !d->is_feed ? d : NULL;
 }
 
 size_t share_delivery_room(const struct share_delivery *d)
@@ -52,6 +54,7 @@ static void on_applied(void *state)
     for (struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next)
         share_delivery_settle(d);
     share_dead_letters_submit(sp);
+    feed_step_soon(sp->feed);
     if (sp->redrive != NULL) redrive_step(sp->redrive);
 }
 
@@ -68,6 +71,7 @@ static void on_lead(void *state)
     bool was_mirrored = partition_extension(sp->partition, EXTENSION_MIRROR) != NULL;
     for (struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next)
         d->is_queue_open = !was_mirrored;
+    feed_follow_metadata(sp);
     on_applied(sp);
 }
 
@@ -79,6 +83,7 @@ static void on_resign(void *state)
     env_timer_stop(sp->service->opts.env, &sp->handover_timer);
     env_timer_stop(sp->service->opts.env, &sp->keys.timer);
     while (sp->deliveries != NULL) delivery_remove(sp, sp->deliveries);
+    feed_free(sp->feed);
     share_writer_abandon(&sp->writer);
     if (sp->redrive != NULL) redrive_stop(sp->redrive);
     share_retention_resign(sp);
@@ -179,6 +184,7 @@ static void *create(void *owner, struct partition *p)
     sp->service = owner;
     sp->partition = p;
     list_init(&sp->led_node);
+    list_init(&sp->feeding_node);
     share_writer_init(&sp->writer, sp->service->opts.env, sp->service->opts.cluster, p);
     return sp;
 }
@@ -224,6 +230,7 @@ const struct extension_type share_extension = {
     .lead = on_lead,
     .resign = on_resign,
     .applied = on_applied,
+    .first_needed_offset = feed_first_needed_offset,
     .queue_readers = &share_queue_readers,
     .hand_over = share_handover_step,
 };

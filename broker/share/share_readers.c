@@ -22,6 +22,7 @@ bool share_readers_add_history(const struct share_partition *sp, struct offset_s
     struct offset_set before_peers = { 0 };
     bool is_used = sp->state.has_history;
     for (const struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next) {
+        if (d->is_feed) continue; /* it has only copied the records */
         if (!is_peer(d)) {
             is_used |= share_group_add_history(d->state, history);
         } else if (d->state->skipped_offset == 0) {

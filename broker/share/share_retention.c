@@ -179,27 +179,30 @@ static void on_final(struct leader_call *call, enum kafka_error error, struct sl
         delete_if_read(sp);
 }
 
-static void ask_coordinator(struct share_partition *sp, struct slice group_id)
+bool share_call_coordinator(const struct share_partition *sp, struct slice group_id,
+                            struct leader_call *call)
 {
-    struct share_retention *r = &sp->retention;
     const struct rlog_id *id = &partition_spec(sp->partition)->id;
     const struct cluster_topic *offsets = offsets_topic(sp);
-    if (offsets == NULL || offsets->partitions_n == 0) return;
+    if (offsets == NULL || offsets->partitions_n == 0) return false;
     struct queue_open_call body = { group_id, id->topic_id, id->partition };
     struct writer w;
     writer_init(&w, NULL);
     queue_open_call_encode(&w, 0, &body);
+    call->topic_id = offsets->topic_id;
+    call->partition = coordinator_partition(group_id, (int32_t)offsets->partitions_n);
+    call->timeout_ms = CALL_TIMEOUT_MS;
+    leader_call_start(sp->service->opts.channel, call, writer_finish_buf(&w));
+    return true;
+}
+
+static void ask_coordinator(struct share_partition *sp, struct slice group_id)
+{
+    struct share_retention *r = &sp->retention;
     buf_unref(r->asked_group);
     r->asked_group = buf_copy(NULL, group_id);
-    r->is_calling = true;
-    r->call = (struct leader_call){
-        .kind = LEADER_CALL_SHARE_FINAL,
-        .topic_id = offsets->topic_id,
-        .partition = coordinator_partition(group_id, (int32_t)offsets->partitions_n),
-        .timeout_ms = CALL_TIMEOUT_MS,
-        .cb = on_final,
-    };
-    leader_call_start(sp->service->opts.channel, &r->call, writer_finish_buf(&w));
+    r->call = (struct leader_call){ .kind = LEADER_CALL_SHARE_FINAL, .cb = on_final };
+    r->is_calling = share_call_coordinator(sp, group_id, &r->call);
 }
 
 static void delete_if_final(struct share_partition *sp, uint64_t offset)
@@ -363,6 +366,7 @@ static void advance_idle_groups(struct share_partition *sp)
 {
     if (partition_check_writable(sp->partition) != STATUS_OK) return;
     for (struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next) {
+        if (d->is_feed) continue;
         if (d->window.end_offset == d->checked_end_offset) share_delivery_skip_markers(d);
         d->checked_end_offset = d->window.end_offset;
     }

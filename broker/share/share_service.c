@@ -1,7 +1,9 @@
 #include <stdlib.h>
 
+#include "broker/metadata/cluster_changes.h"
 #include "broker/metadata/cluster_restore.h"
 #include "broker/partition/partition_remote.h"
+#include "broker/share/feed.h"
 #include "broker/share/redrive.h"
 #include "broker/share/share_impl.h"
 #include "proto/gen/share_calls.h"
@@ -49,6 +51,7 @@ struct share_service *share_service_new(const struct share_service_opts *opts)
     s->jobs.env = opts->env;
     s->sessions = share_sessions_new(on_session_ended, s);
     list_init(&s->led);
+    list_init(&s->feeding);
     partition_shard_extend(catalog_shard(opts->catalog), EXTENSION_SHARE, &share_extension, s);
     forwarder_add_source(opts->forwarder, EXTENSION_SHARE, &share_dead_letter_source);
     leader_channel_serve(opts->channel, LEADER_CALL_SHARE, share_serve_call, s);
@@ -82,6 +85,48 @@ void share_service_free(struct share_service *s)
     arena_close(&s->scan.arena);
     ARRAY_FREE(&s->unattended.queues);
     free(s);
+}
+
+/* A subscription may have no state in the partition yet, which then lacks the extension. */
+static void feed_if_subscribed(void *service, struct partition *p)
+{
+    const struct share_service *s = service;
+    if (cluster_subscribers_of(s->opts.cluster, partition_spec(p)->topic).n == 0) return;
+    struct partition_facts facts;
+    partition_facts(p, &facts);
+    if (facts.role != REPLICA_LEADER) return;
+    struct share_partition *sp = partition_extension_attach(p, EXTENSION_SHARE);
+    if (share_partition_leads(sp)) feed_follow_metadata(sp);
+}
+
+void share_service_on_leadership(struct share_service *s, struct partition *p)
+{
+    feed_if_subscribed(s, p);
+}
+
+static void feed_topic(struct share_service *s, const struct cluster_topic *t)
+{
+    if (t != NULL && cluster_subscribers_of(s->opts.cluster, t->name).n > 0)
+        catalog_each_of_topic(s->opts.catalog, t->topic_id, feed_if_subscribed, s);
+}
+
+void share_service_on_metadata(struct share_service *s)
+{
+    const struct cluster *cluster = s->opts.cluster;
+    const struct cluster_changes *changes = cluster_changes(cluster);
+    feed_plans_check(s);
+    LIST_FOR_EACH_SAFE(node, &s->feeding)
+    {
+        feed_follow_metadata(LIST_ENTRY(node, struct share_partition, feeding_node));
+    }
+    if (changes->is_global) catalog_each(s->opts.catalog, feed_if_subscribed, s);
+    for (size_t i = 0; i < changes->topics.n; i++) {
+        const struct cluster_topic *t = cluster_topic_by_id(cluster, changes->topics.at[i]);
+        feed_topic(s, t);
+        for (struct slice list = cluster_subscriptions_text(t), topic;
+             subscriptions_next_topic(&list, &topic);)
+            feed_topic(s, cluster_topic_by_name(cluster, topic));
+    }
 }
 
 struct share_sessions *share_service_sessions(const struct share_service *s)

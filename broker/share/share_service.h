@@ -33,6 +33,10 @@ void share_service_close(struct share_service *s, void (*on_closed)(void *arg), 
 /* After the catalog is freed. */
 void share_service_free(struct share_service *s);
 
+/* Call these after each image, and when a partition's leadership changes. */
+void share_service_on_metadata(struct share_service *s);
+void share_service_on_leadership(struct share_service *s, struct partition *p);
+
 struct share_sessions *share_service_sessions(const struct share_service *s);
 struct share_jobs *share_service_jobs(struct share_service *s);
 

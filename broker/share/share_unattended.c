@@ -7,10 +7,12 @@
 #include <inttypes.h>
 
 #include "broker/group/core/name_counts.h"
+#include "broker/metadata/cluster_subscriptions.h"
 #include "broker/partition/arrivals.h"
 #include "broker/partition/partition_arrivals.h"
 #include "broker/share/redrive.h"
 #include "broker/share/share_impl.h"
+#include "common/base/order.h"
 #include "common/config/config.h"
 
 enum { RECENT_DELIVERY_MS = 60000 }; /* which shows that the queue has a worker */
@@ -53,6 +55,27 @@ static int64_t measured_offset(const struct scan *scan, const struct share_deliv
     return share_survey_oldest_waiting_offset(d);
 }
 
+/* A subscription has the lag limit and the delay of its queue. State without one waits for nothing. */
+static void measure_as_feed(const struct scan *scan, const struct share_delivery *d,
+                            struct wait_facts *w)
+{
+    const struct share_service_opts *opts = &scan->service->opts;
+    const struct partition_spec *spec = partition_spec(d->owner->partition);
+    const struct cluster_topic *queue = cluster_queue_of_feed(opts->cluster, d->state->group_id);
+    w->cause = WAIT_IN_PROGRESS;
+    if (!cluster_has_feed(opts->cluster, d->state->group_id, slice_of_text(spec->topic))) {
+        w->limit_ms = -1;
+        return;
+    }
+    if (share_config(d)->lag_limit_ms == 0)
+        w->limit_ms =
+            group_lag_limit_ms(cluster_group_config(opts->cluster,
+                                                    slice_of_text(queue->config.queue_group)),
+                               opts->config->group_lag_limit_ms, &spec->config);
+    if (!queue->config.role.is_fifo)
+        w->waited_ms = max_i64(w->waited_ms - queue->config.sqs_delay_ms, 0);
+}
+
 /* `d` is NULL if the group has no state in the partition yet. An empty group stands for the topic's
  * dead letters if it has any, and their limit is that of a group with the topic's name. */
 static struct wait_facts measure(const struct scan *scan, const struct partition *p,
@@ -90,6 +113,7 @@ static struct wait_facts measure(const struct scan *scan, const struct partition
     w.records = c.unfinished;
     w.written_per_second = c.sent_per_second;
     w.read_per_second = c.finished_per_second;
+    if (d != NULL && d->is_feed) measure_as_feed(scan, d, &w);
     return w;
 }
 
@@ -106,8 +130,8 @@ static bool examine(struct scan *scan, const struct partition *p, struct slice g
 {
     const struct partition_spec *spec = partition_spec(p);
     q->wait = measure(scan, p, group, d);
-    if (spec->config.is_dead_letter_topic ||
-        (wait_is_over_limit(&q->wait) && gets_dead_letters(scan, spec)))
+    if (!is_feed_group(group) && (spec->config.is_dead_letter_topic ||
+                                  (wait_is_over_limit(&q->wait) && gets_dead_letters(scan, spec))))
         q->wait.limit_ms = dead_letter_limit_ms(&q->wait, &spec->config);
     if (!wait_is_over_limit(&q->wait)) return false;
     /* The offset may be that of a transaction marker. */
@@ -262,6 +286,28 @@ static void remedy_stuck_message(const struct unattended_queue *q, const char *n
                                     "in-flight" } });
 }
 
+static void add_late_subscription(const struct unattended_queue *q, struct problems *ps)
+{
+    struct slice name = queue_name_before(slice_of_text(q->group), FEED_GROUP_SUFFIX);
+    const char *topic = problems_text(ps, "%s", q->topic),
+               *group = problems_text(ps, "%s", q->group);
+    const char *queue = problems_text(ps, "%.*s", (int)name.n, (const char *)name.at);
+    if (!problems_add(
+            ps, FINDING_QUEUE_UNATTENDED, topic,
+            "a message of topic %s has waited %s to be forwarded to its subscriber, queue %s",
+            topic, wait_measure_text(&q->wait).text, queue))
+        return;
+    problems_set_topic(ps, topic);
+    problems_set_group(ps, group);
+    problems_set_wait(ps, &q->wait);
+    remedy_run(ps, &(struct remedy_command){ "look for a full queue, stalled forwarding or an open "
+                                             "transaction",
+                                             .name = "cluster status" });
+    remedy_run(ps, &(struct remedy_command){ "if the queue no longer needs the topic, unsubscribe",
+                                             "queue unsubscribe", .operands = { queue, topic } });
+    remedy_raise_limit(ps, group, q->wait.waited_ms, q->limit_max_ms);
+}
+
 static void add_finding(const struct share_service *s, const struct unattended_queue *q,
                         struct problems *ps)
 {
@@ -270,6 +316,10 @@ static void add_finding(const struct share_service *s, const struct unattended_q
         return;
     }
     if (problems_omit_least_urgent(ps, FINDING_QUEUE_UNATTENDED, &q->wait)) return;
+    if (q->is_group_exact && is_feed_group(slice_of_text(q->group))) {
+        add_late_subscription(q, ps);
+        return;
+    }
     const struct cluster_topic *t = cluster_topic_by_name(s->opts.cluster, slice_of_text(q->topic));
     if (q->group[0] == '\0' && t != NULL && t->config.is_dead_letter_topic) {
         add_expiring_dead_letters(q, &t->config, ps);
