@@ -181,6 +181,16 @@ def queue(c):
     c.run("produce NAME", stdin="a\nb\n")
 
 
+def both_ends(c):
+    queue(c)
+    c.run("topic create NAME-source --if-not-exists --partitions 1 --wait")
+
+
+def subscription(c):
+    both_ends(c)
+    c.run("queue subscribe NAME NAME-source")
+
+
 def dead_letters(c):
     topic(c)
     c.run(
@@ -415,6 +425,18 @@ TABLE = {
         opens("queues/sqs/NAME", "Edit settings", delay="5s"),
         lambda c: c.ask("queue config NAME")["delay_ms"] == 5000,
         again(queue),
+    ),
+    "queue/subscribe": Action(
+        both_ends,
+        opens("queues/sqs/NAME", "Subscribe to a topic", topic="NAME-source"),
+        lambda c: c.lists("queue subscriptions NAME", "NAME-source"),
+        again(both_ends),
+    ),
+    "queue/unsubscribe": Action(
+        subscription,
+        opens("queues/sqs/NAME", "Unsubscribe"),
+        lambda c: not c.lists("queue subscriptions NAME", "NAME-source"),
+        again(subscription),
     ),
     "queue/delete-message": Action(
         lambda c: (c.run("queue create NAME"), c.run("produce NAME", stdin="a\n")),

@@ -297,7 +297,7 @@ STAFF = {
     "stranger": [],
     "viewer": [Acl("Allow", operation, *on) for operation in ("Describe", "DescribeConfigs") for on in RESOURCES]
     + [Acl("Allow", "Read", "Topic", "*")],
-    "operator": [Acl("Allow", "All", *on) for on in [*RESOURCES, ("TransactionalId", "*")]],
+    "operator": [Acl("Allow", "All", *on) for on in [*RESOURCES, ("Group", "fed.sqs-feed"), ("TransactionalId", "*")]],
 }
 
 
@@ -321,6 +321,9 @@ STEPS = [
     Step("dlq/replay", {"args": [GROUP], "options": {"reason": "rejected"}}, f"dlq replay {GROUP} --reason rejected",
          audited_api="Redrive"),
     Step("queue-redrive", {"name": GROUP}, f"queue redrive {GROUP}", audited_api="Redrive"),
+    Step("queue/subscribe", {"args": ["fed", "trimmed"]}, "queue subscribe fed trimmed", "queue create fed"),
+    Step("queue/unsubscribe", {"args": ["fed", "trimmed"]}, "queue unsubscribe fed trimmed",
+         "queue subscribe fed trimmed"),
     Step("group/configure", {"args": [GROUP], "options": {"lag-limit": "2h"}}, f"group config {GROUP} --lag-limit 2h"),
     Step("group/delete-offsets", {"args": [GROUP, "trimmed"]}, f"group delete-offsets {GROUP} trimmed",
          f"group reset {GROUP} trimmed --share"),

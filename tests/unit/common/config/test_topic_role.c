@@ -18,6 +18,15 @@ static struct topic_config resolve(struct uuid topic_id, const char *const *sett
 }
 
 /* NOLINTBEGIN(bugprone-suspicious-missing-comma): the names of settings have a shared prefix */
+TEST(an_sns_topic_has_append_times_and_is_neither_compacted_nor_a_queue)
+{
+    struct topic_config c = RESOLVE(plain, SNS_SETTING_CREATED, "1", "cleanup.policy", "compact",
+                                    TOPIC_QUEUE_RETENTION, "true", TOPIC_QUEUE_DEDUPLICATE, "true");
+    assert_int_equal(c.role.kind, TOPIC_SNS);
+    assert_true(c.is_log_append_time && c.is_deleted && c.role.deduplicates);
+    assert_false(c.is_compacted || c.has_queue_retention || c.role.is_fifo);
+}
+
 TEST(a_topic_is_a_queue_by_its_group_or_its_retention_unless_it_is_a_staging_topic)
 {
     assert_int_equal(RESOLVE(plain, TOPIC_QUEUE_PERIOD, "5").role.kind, TOPIC_ORDINARY);

@@ -1,0 +1,210 @@
+/* Subscriptions across promotions, failovers, returns and restores. */
+#include "broker/context/context.h"
+#include "common/config/subscriptions.h"
+#include "tests/lib/c/test.h"
+#include "tests/sim/cluster/blocking_client.h"
+#include "tests/sim/cluster/restore_story.h"
+#include "tests/sim/cluster/sim_operator.h"
+
+#define CREATE_MIRROR "mirror create m " SOURCE_PREFIX "broker1:9092 --wait --timeout 60s"
+#define PATIENTLY " --yes --timeout 120s"
+
+static int end_subscription_story(void **state)
+{
+    if (bucket == NULL) return mirror_story_end(state);
+    restore_story_end(state);
+    bucket = NULL;
+    return 0;
+}
+
+TEST_FIXTURE(NULL, end_subscription_story)
+
+static void run_at(struct served_cluster *c, const char *command)
+{
+    struct sim_operator op = { c->f, .admin = c->admin };
+    if (operator_runs(&op, "%s", command) != 0) fail_msg("%s: %s", command, op.error);
+}
+
+static void expect_target_to_refuse(const char *command, const char *words)
+{
+    struct sim_operator op = { TARGET->f, .admin = TARGET->admin };
+    assert_int_not_equal(operator_runs(&op, "%s", command), 0);
+    expect_words(slice_of_text(op.error), words);
+}
+
+static void publish_orders(struct served_cluster *c, int first, int n)
+{
+    EVENTUALLY(blocking_produce_values(c->client, "orders", 0, first, n) == 0);
+}
+
+/* The first five orders precede the subscription, so a replay of the topic would show. */
+static void subscribe_jobs(struct served_cluster *c, const char *settings)
+{
+    run_at(c, arena_printf(&arena, "topic create orders --partitions 1 --wait%s", settings));
+    run_at(c, arena_printf(&arena,
+                           "topic create jobs --partitions 1 --wait --config " TOPIC_QUEUE_GROUP
+                           "=jobs.sqs --config " TOPIC_QUEUE_RETENTION "=true%s",
+                           settings));
+    publish_orders(c, 0, 5);
+    run_at(c, "queue subscribe jobs orders");
+    publish_orders(c, 5, 5);
+    await_records(c, "jobs", 5);
+}
+
+/* The queue has the orders from 5 up to `end`, once each and in order, also a while later. */
+static void expect_jobs_up_to(struct served_cluster *c, const char *queue, int end)
+{
+    await_records(c, queue, (size_t)end - 5);
+    flotilla_run(c->f, 20000);
+    struct consumed_log log = consumed_log_read(c->client, queue, 0, ISOLATION_COMMITTED);
+    assert_int_equal(log.records.n, end - 5);
+    for (size_t i = 0; i < log.records.n; i++)
+        assert_int_equal(number_of(&log.records.at[i]), 5 + i);
+    consumed_log_close(&log);
+}
+
+static bool is_subscribed_here(const char *queue)
+{
+    const struct cluster_topic *topic = local_topic(queue);
+    for (size_t i = 0; topic != NULL && i < topic->configs_n; i++)
+        if (strcmp(topic->configs[i].name, TOPIC_QUEUE_SUBSCRIPTIONS) == 0) return true;
+    return false;
+}
+
+static void mirror_subscription(const char *options)
+{
+    mirror_story_begin(1, NULL, NULL);
+    subscribe_jobs(SOURCE, "");
+    run_at(TARGET, arena_printf(&arena, CREATE_MIRROR "%s", options));
+    flotilla_run(TARGET->f, 20000);
+}
+
+/* ---- mirrors ---- */
+
+TEST(planned_switch_and_return_deliver_each_record_once)
+{
+    mirror_subscription(" --standby");
+    publish_orders(SOURCE, 10, 5);
+    expect_jobs_up_to(TARGET, "jobs", 15);
+    run_at(TARGET, "mirror status m --check");
+    run_at(TARGET, "mirror verify m");
+    publish_orders(SOURCE, 15, 5);
+    run_at(TARGET, "mirror promote m --wait" PATIENTLY);
+    publish_orders(TARGET, 20, 5);
+    expect_jobs_up_to(TARGET, "jobs", 25);
+
+    run_at(TARGET, "mirror return m --to " SOURCE_PREFIX
+                   "controller1:9190 --tails /tails --yes --timeout 600s");
+    publish_orders(SOURCE, 25, 5);
+    expect_jobs_up_to(SOURCE, "jobs", 30);
+    expect_jobs_up_to(TARGET, "jobs", 30);
+}
+
+TEST(failover_delivers_the_records_whose_delivery_was_not_copied)
+{
+    mirror_subscription(" --standby");
+    steer(ALTER_MIRROR_ACTION_PAUSE, "jobs");
+    flotilla_run(TARGET->f, 3000);
+    publish_orders(SOURCE, 10, 5);
+    await_records(TARGET, "orders", 15);
+    flotilla_run(TARGET->f, 20000);
+    kill_all(SOURCE);
+    run_at(TARGET, "mirror failover m" PATIENTLY);
+    publish_orders(TARGET, 15, 5);
+    expect_jobs_up_to(TARGET, "jobs", 20);
+}
+
+TEST(neither_end_is_switched_alone)
+{
+    mirror_subscription("");
+    expect_target_to_refuse("mirror promote m jobs" PATIENTLY, "name both");
+    expect_target_to_refuse("mirror promote m orders" PATIENTLY, "name both");
+    expect_target_to_refuse("mirror failover m jobs" PATIENTLY, "name both");
+    publish_orders(SOURCE, 10, 5);
+    run_at(TARGET, "mirror promote m jobs orders --wait" PATIENTLY);
+    publish_orders(TARGET, 15, 5);
+    expect_jobs_up_to(TARGET, "jobs", 20);
+}
+
+static void expect_other_end_to_be_added(const char *options)
+{
+    mirror_subscription(options);
+    EVENTUALLY(local_topic("orders") != NULL && local_topic("jobs") != NULL);
+    run_at(TARGET, "mirror promote m --wait" PATIENTLY);
+    publish_orders(TARGET, 10, 5);
+    expect_jobs_up_to(TARGET, "jobs", 15);
+}
+
+TEST(standby_of_a_queue_adds_its_topic)
+{
+    expect_other_end_to_be_added(" --standby --topic jobs --group none");
+}
+
+TEST(standby_of_a_topic_adds_its_subscribers)
+{
+    expect_other_end_to_be_added(" --standby --topic orders --group none");
+}
+
+TEST(migration_of_a_topic_fails_its_check_until_the_subscriber_is_excluded)
+{
+    mirror_subscription(" --topic orders");
+    expect_target_to_refuse("mirror status m --check", "subscribes to a selected topic");
+    run_at(TARGET, "mirror update m --exclude-topic jobs --yes");
+    flotilla_run(TARGET->f, 20000);
+    run_at(TARGET, "mirror status m --check");
+}
+
+TEST(queue_that_is_promoted_without_its_topic_is_not_fed_by_a_namesake)
+{
+    mirror_subscription(" --topic jobs");
+    expect_target_to_refuse("mirror status m --check", "a selected queue subscribes to it");
+    run_at(TARGET, "mirror update m --exclude-topic orders --yes");
+    fill(TARGET, "orders", 1);
+    run_at(TARGET, "mirror promote m --wait" PATIENTLY);
+    expect_jobs_up_to(TARGET, "jobs", 10);
+    assert_false(is_subscribed_here("jobs"));
+}
+
+TEST(copy_follows_an_unsubscribe_and_takes_no_local_subscriber)
+{
+    mirror_subscription(" --standby");
+    assert_true(is_subscribed_here("jobs"));
+    run_at(TARGET,
+           "topic create local --partitions 1 --wait --config " TOPIC_QUEUE_RETENTION "=true");
+    expect_target_to_refuse("queue subscribe local orders", "Until it is promoted");
+    expect_target_to_refuse("queue unsubscribe jobs orders --yes", "only at the source");
+    run_at(SOURCE, "queue unsubscribe jobs orders --yes");
+    EVENTUALLY(!is_subscribed_here("jobs"));
+    publish_orders(SOURCE, 10, 5);
+    run_at(TARGET, "mirror promote m --wait" PATIENTLY);
+    expect_jobs_up_to(TARGET, "jobs", 10);
+}
+
+/* ---- restores ---- */
+
+static void back_up_subscription(void)
+{
+    OTHER->f = NULL; /* an earlier test has freed it */
+    restore_story_begin(1, 1, 1);
+    subscribe_jobs(HERE, " --config remote.storage.enable=true");
+    flotilla_run(HERE->f, TWO_ROUNDS_MS);
+}
+
+TEST(restored_cluster_continues_its_subscriptions)
+{
+    back_up_subscription();
+    lose_all_disks();
+    restore(HERE, REQUEST(START));
+    publish_orders(HERE, 10, 5);
+    expect_jobs_up_to(HERE, "jobs", 15);
+}
+
+TEST(restored_copy_of_a_queue_has_no_subscriptions)
+{
+    back_up_subscription();
+    run_at(HERE, "topic restore jobs --as copy" PATIENTLY);
+    publish_orders(HERE, 10, 5);
+    expect_jobs_up_to(HERE, "jobs", 15);
+    expect_jobs_up_to(HERE, "copy", 10);
+    assert_false(is_subscribed_here("copy"));
+}
