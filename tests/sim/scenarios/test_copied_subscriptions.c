@@ -208,3 +208,13 @@ TEST(restored_copy_of_a_queue_has_no_subscriptions)
     expect_jobs_up_to(HERE, "copy", 10);
     assert_false(is_subscribed_here("copy"));
 }
+
+TEST(restored_topic_has_lost_its_subscribers_with_its_deletion)
+{
+    back_up_subscription();
+    run_at(HERE, "topic delete orders --wait --yes");
+    run_at(HERE, "topic restore orders" PATIENTLY);
+    publish_orders(HERE, 10, 5);
+    expect_jobs_up_to(HERE, "jobs", 10);
+    assert_false(is_subscribed_here("jobs"));
+}
