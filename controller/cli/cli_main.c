@@ -32,6 +32,8 @@ const struct command_group command_groups[] = {
     { "debug", "Collect information for troubleshooting", debug_commands, NULL },
     { NULL, "Write and read records (these commands have no subcommand)", record_commands,
       "records" },
+    { NULL, "Keep a cluster as files (these commands have no subcommand)", cluster_file_commands,
+      "files" },
     { NULL, "Move to Flotilla (this command has no subcommand)", migrate_commands, "migration" },
     { NULL, "Work on this machine (these commands have no subcommand)", local_commands, "local" },
     { 0 },

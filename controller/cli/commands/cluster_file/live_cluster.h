@@ -7,6 +7,7 @@
  *   topic     partitions, replication, deliver-to, check-topic; settings: its other own ones
  *   queue     the options of `queue config` with the values in force; dead-letters, max-attempts and
  *             lag-limit only if they are set; settings: the other own ones of its group
+ *   subscription  the options of `queue subscribe` that are set
  *   group     settings: its own ones, as they are stored
  *   schema    compatibility, normalize, mode and alias, if the subject sets them itself
  *   user      nothing
@@ -23,10 +24,10 @@
 #include "controller/cli/commands/cluster_file/declarations.h"
 #include "proto/gen/describe_mirrors.h"
 
-/* Names are listed in any case, but settings are read only for the objects in the scope. */
+/* Which objects are read. */
 struct live_scope {
-    /* For a plan: the objects that these name, and each dead-letter queue or topic and each target
-     * of these. A hidden one is told from an absent one. Mirrors and a restore are looked up too. */
+    /* For a plan: the objects that these name or own, and the topics and queues that their options
+     * name. A hidden one is told from an absent one. Mirrors are looked up too. */
     const struct declarations *files;
     /* For an export, if `files` is NULL. Without a pattern, every name is included. */
     struct string_array patterns, excludes;
@@ -34,8 +35,8 @@ struct live_scope {
 
 enum live_state {
     LIVE_ABSENT,
-    LIVE_PRESENT,  /* a group and the cluster are present also without settings */
-    LIVE_UNKNOWN,  /* it is hidden from the caller, or could not be read */
+    LIVE_PRESENT, /* a group and the cluster are present also without settings */
+    LIVE_UNKNOWN, /* it is hidden from the caller, or could not be read */
     LIVE_CONFLICT, /* the name belongs to another kind: a queue or its part, or a topic that is no queue */
 };
 
@@ -46,8 +47,8 @@ struct live_object {
 };
 
 struct live_cluster {
-    /* A topic or queue outside the scope is declared too, but without keys. Internal topics and the
-     * parts of queues are not. A topic that an operator has made a queue is declared as both. */
+    /* Internal topics and the parts of queues are not declared. A topic that an operator has made a
+     * queue is declared as both. A plan gets all users and quotas. */
     struct declarations set;
     ARRAY_OF(struct acl_binding) acls; /* all of them */
     bool has_authorizer;               /* false: the cluster refuses ACLs */
@@ -64,11 +65,11 @@ struct live_cluster {
     const char *restore; /* what a running restore is doing, or NULL */
     /* Why it is unknown whether a mirror or a restore runs, or NULL. */
     const char *unknown_activity;
-    struct describe_mirrors_mirror_array mirrors;
+    struct describe_mirrors_mirror_array mirrors; /* a NUL follows each name */
 
-    /* private */
-    json_t *unknown[DECLARED_KINDS_N], *conflicts[DECLARED_KINDS_N]; /* from names to reasons */
-    json_t *remarks[DECLARED_KINDS_N]; /* from names to lists of what no key expresses */
+    /* These map names to the reasons of live_cluster_find. */
+    json_t *unknown[DECLARED_KINDS_N], *conflicts[DECLARED_KINDS_N];
+    json_t *remarks[DECLARED_KINDS_N]; /* printable lines about what no key expresses */
 };
 
 /* An empty cluster. */
@@ -81,6 +82,8 @@ int live_cluster_read(struct cli *cli, struct live_scope scope, struct live_clus
 /* For a name in the scope, in constant time. Not for ACLs, quotas and subscriptions. */
 struct live_object live_cluster_find(const struct live_cluster *live, enum declaration_kind kind,
                                      const char *name);
+__attribute__((format(printf, 3, 4))) void
+live_cluster_remark(struct live_cluster *live, enum declaration_kind kind, const char *format, ...);
 /* The value that a new queue has for this option, or NULL if it has none. */
 const char *live_queue_default(const char *option);
 
