@@ -67,6 +67,7 @@ int cli_fail(struct cli *cli, enum cli_exit exit, const char *format, ...)
 
 int cli_fail_with(struct cli *cli, struct failure f, const char *what, struct slice text)
 {
+    if (cli->step != NULL) cli->step->is_denied |= f.is_denial;
     if (text.n > 0)
         return cli_fail(cli, f.exit, "%s: %.*s", what, (int)text.n, (const char *)text.at);
     return cli_fail(cli, f.exit, "%s: %s", what, f.text);

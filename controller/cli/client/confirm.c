@@ -11,20 +11,26 @@
 #include "controller/cli/files/lines.h"
 #include "controller/cli/format/escape.h"
 
-static bool is_interactive(const struct cli *cli)
+bool confirm_has_terminal(const struct cli *cli)
 {
     return isatty(cli->opts->in) && isatty(fileno(cli->opts->err));
 }
 
 bool confirm_is_explicit(const struct cli *cli)
 {
-    return args_has(cli->args, "yes") || is_interactive(cli);
+    return args_has(cli->args, "yes") || confirm_has_terminal(cli);
 }
 
 /* The console also asks this about commands that have no --yes. */
 bool confirm_will_ask(const struct cli *cli)
 {
-    return is_interactive(cli) && !args_has(cli->args, "yes");
+    if (cli->step != NULL) return !cli->step->is_accepted;
+    return confirm_has_terminal(cli) && !args_has(cli->args, "yes");
+}
+
+void confirm_foresee(struct cli *cli)
+{
+    if (cli->step != NULL) cli->step->would_ask = true;
 }
 
 static bool read_yes(int fd)
@@ -54,6 +60,16 @@ __attribute__((format(printf, 2, 0))) static bool ask(struct cli *cli, const cha
     if (read_yes(cli->opts->in)) return true;
     cli_fail(cli, CLI_FAILED, "not confirmed; nothing was changed");
     return false;
+}
+
+bool confirm_step(struct cli *cli, const char *question_format, ...)
+{
+    va_list list;
+    ASSERT(confirm_has_terminal(cli));
+    va_start(list, question_format);
+    bool is_confirmed = ask(cli, question_format, list);
+    va_end(list);
+    return is_confirmed;
 }
 
 static int identify_topic(struct cli *cli, const struct pin *pin, json_t **id)
@@ -94,6 +110,11 @@ ask_pinned(struct cli *cli, const struct pin *pins, size_t n, const char *format
 {
     ASSERT(!args_is_dry_run(cli->args));
     if (!confirm_will_ask(cli)) return true;
+    if (!confirm_has_terminal(cli)) {
+        confirm_foresee(cli);
+        cli_fail(cli, CLI_FAILED, "the files do not accept this change, so it was not made");
+        return false;
+    }
     const char *only = n == 1 ? pins->name : NULL;
     json_t **ids = calloc(n + 1, sizeof(json_t *));
     ASSERT(ids != NULL);

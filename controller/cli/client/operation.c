@@ -106,7 +106,9 @@ bool operation_confirm_replicas(struct cli *cli, const char *topic, const char *
              after == 1   ? ", so one failed disk loses its records"
              : after == 2 ? ", so it is unavailable whenever one of its brokers is down"
                           : "");
-    return confirm_for_topics(cli, &topic, 1, "Delete the other replicas of %s?", what);
+    confirm_foresee(cli);
+    return args_is_dry_run(cli->args) ||
+           confirm_for_topics(cli, &topic, 1, "Delete the other replicas of %s?", what);
 }
 
 static bool is_repeatable(enum admin_command_kind kind)

@@ -9,7 +9,10 @@
 struct row {
     int16_t code;
     bool is_passing;
-    struct failure failure;
+    struct {
+        enum cli_exit exit;
+        const char *text;
+    } failure;
 };
 
 static const struct row kafka_rows[] = {
@@ -190,10 +193,15 @@ struct failure failure_of_kafka(int16_t code)
 {
     const struct row *row = kafka_row(code);
     ASSERT(code != KAFKA_NONE);
-    return row != NULL ? row->failure
-                       : (struct failure){ CLI_FAILED,
-                                           "the server returned an error code that this version of "
-                                           "flotilla does not know" };
+    if (row == NULL)
+        return (struct failure){
+            CLI_FAILED,
+            .text = "the server returned an error code that this version of flotilla does not know"
+        };
+    return (struct failure){ row->failure.exit, row->failure.text,
+                             .is_denial = code == KAFKA_TOPIC_AUTHORIZATION_FAILED ||
+                                          code == KAFKA_GROUP_AUTHORIZATION_FAILED ||
+                                          code == KAFKA_CLUSTER_AUTHORIZATION_FAILED };
 }
 
 bool failure_is_passing(int16_t kafka_code)
@@ -243,7 +251,7 @@ static enum cli_exit exit_of(enum status status)
 
 struct failure failure_of_status(enum status status)
 {
-    return (struct failure){ exit_of(status), status_text(status) };
+    return (struct failure){ exit_of(status), status_text(status), status == STATUS_DENIED };
 }
 
 struct failure failure_of_code(int16_t code)

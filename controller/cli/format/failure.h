@@ -21,6 +21,7 @@ enum cli_exit {
 struct failure {
     enum cli_exit exit;
     const char *text; /* static */
+    bool is_denial;   /* the user lacks a permission */
 };
 
 /* Of an error code of Kafka's protocol; never CLI_DONE. */

@@ -3,15 +3,18 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "common/base/sqs_name.h"
 #include "common/base/time_text.h"
 #include "common/config/group.h"
 #include "common/config/sqs_queue.h"
 #include "common/config/topic.h"
+#include "controller/cli/client/admin.h"
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/group_queues.h"
 #include "controller/cli/client/stakes.h"
 #include "controller/cli/commands/group/group_config.h"
 #include "controller/cli/commands/queues/queue_client.h"
+#include "proto/kafka_error.h"
 #include "proto/queue_cause.h"
 
 enum { DEFAULT_ATTEMPTS = 5 };
@@ -160,6 +163,43 @@ static int write_attributes(struct cli *cli, struct brokers *b,
                     differs ? ". Change it with flotilla queue config." : "");
 }
 
+/* CreateQueue has no dry run, but the controllers can check the creation of the queue's topic. */
+static int check_creation(struct cli *cli, struct brokers *b, const char *name)
+{
+    struct create_topics_topic topic = { .name = slice_of_text(name),
+                                         .num_partitions = -1,
+                                         .replication_factor = -1 };
+    struct create_topics_request q = { .topics = { .at = &topic, .n = 1 },
+                                       .timeout_ms = (int32_t)cli->timeout_ms,
+                                       .validate_only = true };
+    struct create_topics_response r;
+    const char *what = arena_printf(&cli->arena, "queue %s", cli_name(cli, name));
+    if (group_queues_config(cli, b, topic.name).queue_group[0] != '\0') return CLI_DONE;
+    struct slice stem = has_fifo_name(name) && topic.name.n <= SQS_NAME_BYTES_MAX
+                            ? queue_name_before(topic.name, TOPIC_FIFO_SUFFIX)
+                            : topic.name;
+    if (!sqs_name_is_valid(stem))
+        return cli_fail(cli, CLI_FAILED,
+                        "%s: a name has 1 to %d letters, digits, hyphens and underscores, and may "
+                        "end in " TOPIC_FIFO_SUFFIX,
+                        what, SQS_NAME_BYTES_MAX);
+    int failed = cli_ask(cli, &admin_create_topics_api, &q, &r);
+    if (failed != CLI_DONE || r.topics.n != 1) return failed;
+    /* That topic may be left from an interrupted creation, which the real run completes. */
+    int16_t code = r.topics.at->error_code;
+    if (code == KAFKA_NONE || code == KAFKA_TOPIC_ALREADY_EXISTS) return CLI_DONE;
+    return cli_fail_with(cli, failure_of_kafka(code), what, r.topics.at->error_message);
+}
+
+static int create(struct cli *cli, struct brokers *b, json_t *attributes)
+{
+    if (!args_is_dry_run(cli->args))
+        return write_attributes(cli, b, QUEUE_ADMIN_OPERATION_CREATE_QUEUE, attributes);
+    const char *target = args_text(cli->args, "dead-letters", NULL);
+    int failed = check_creation(cli, b, args_positional(cli->args, 0));
+    return failed != CLI_DONE || target == NULL ? failed : check_creation(cli, b, target);
+}
+
 int run_queue_create(struct cli *cli, const struct args *args)
 {
     enum cli_exit exit;
@@ -168,14 +208,14 @@ int run_queue_create(struct cli *cli, const struct args *args)
     int failed = add_attributes(cli, NULL, NULL, attributes);
     if (failed == CLI_DONE) {
         struct brokers *b = cli_brokers(cli, &exit);
-        failed = b != NULL
-                     ? write_attributes(cli, b, QUEUE_ADMIN_OPERATION_CREATE_QUEUE, attributes)
-                     : (int)exit;
+        failed = b != NULL ? create(cli, b, attributes) : (int)exit;
     }
     json_decref(attributes);
     if (failed != CLI_DONE) return failed;
-    return cli_done(cli, json_pack("{s:o}", "queue", show_text(slice_of_text(name))),
-                    "queue %s is ready%s%s\n", name,
+    json_t *tree = json_pack("{s:o}", "queue", show_text(slice_of_text(name)));
+    if (args_is_dry_run(args))
+        return dry_run_done(cli, tree, "create queue %s, unless it exists", cli_name(cli, name));
+    return cli_done(cli, tree, "queue %s is ready%s%s\n", name,
                     target != NULL ? ", with the dead-letter queue " : "",
                     target != NULL ? target : "");
 }
@@ -262,6 +302,7 @@ static bool confirm_expiry(struct cli *cli, const json_t *row)
     cli_warn(cli, "the oldest message has waited %s; all that are older than %s expire",
              duration_of(age_ms).text, duration_of(period_ms).text);
     stakes_note(cli, "expiry", "the queue had messages that this retention expires");
+    confirm_foresee(cli);
     return args_is_dry_run(cli->args) ||
            confirm_for_topics(cli, cli->args->positionals, 1, "Let them expire?");
 }
@@ -327,13 +368,9 @@ static int change(struct cli *cli, struct brokers *b, const json_t *row, const c
         check_group_settings(cli, row, &rest) != CLI_DONE)
         return CLI_USAGE;
     if (!confirm_expiry(cli, row)) return CLI_FAILED;
-    if (args_is_dry_run(args)) {
-        int refused = group_change_check(cli, b, &rest);
-        return refused != CLI_DONE
-                   ? refused
-                   : dry_run_done(cli, json_deep_copy(row), "change queue %s", name);
-    }
     int failed = rest.configs.n > 0 ? group_change_apply(cli, b, group, &rest) : CLI_DONE;
+    if (failed == CLI_DONE && args_is_dry_run(args))
+        return dry_run_done(cli, json_deep_copy(row), "change queue %s", name);
     if (failed == CLI_DONE && json_object_size(attributes) > 0)
         failed = write_attributes(cli, b, QUEUE_ADMIN_OPERATION_SET_QUEUE_ATTRIBUTES, attributes);
     if (failed != CLI_DONE) return failed;

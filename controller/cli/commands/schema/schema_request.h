@@ -35,6 +35,8 @@ const char *schema_target(struct cli *cli, const char *route, const char *subjec
  * "latest". Either would select another route. Both may be NULL. */
 int schema_check_arguments(struct cli *cli, const char *subject, const char *version);
 bool schema_is_version(const char *text);
+/* NAME=SUBJECT[:VERSION] as an object, with the version -1 for the latest. NULL if it is malformed. */
+json_t *schema_parse_reference(const char *text);
 /* The subject, version, id and type of one of the registry's version objects. */
 json_t *schema_version_row(const json_t *version);
 

@@ -1,5 +1,7 @@
 #include "controller/cli/commands/security/acl_options.h"
 
+#include <ctype.h>
+
 #include "common/base/assert.h"
 #include "common/security/dead_rule.h"
 
@@ -17,6 +19,25 @@ static const struct resource_option {
     { "cluster", ACL_RESOURCE_CLUSTER, 0, 0 },
 };
 enum { RESOURCE_OPTIONS = sizeof resource_options / sizeof *resource_options };
+
+const char *acl_options_resource_option(enum acl_resource_type type)
+{
+    for (size_t i = 0; i < RESOURCE_OPTIONS; i++)
+        if (resource_options[i].type == type) return resource_options[i].name;
+    return NULL;
+}
+
+const char *acl_options_operation_word(enum acl_operation operation, struct arena *a)
+{
+    const char *name = acl_operation_name(operation);
+    char *word = arena_alloc(a, 2 * strlen(name) + 1), *end = word;
+    ASSERT(word != NULL);
+    for (const char *c = name; *c != '\0'; c++) {
+        if (c > name && isupper((unsigned char)*c)) *end++ = '-';
+        *end++ = (char)tolower((unsigned char)*c);
+    }
+    return word;
+}
 
 static struct acl_list list_new(struct cli *cli, size_t capacity)
 {

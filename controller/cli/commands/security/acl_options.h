@@ -11,6 +11,11 @@ struct acl_list {
     uint32_t n;
 };
 
+/* The option that names a resource of this type, or NULL if there is none. */
+const char *acl_options_resource_option(enum acl_resource_type type);
+/* As --operation takes it, such as "describe-configs". */
+const char *acl_options_operation_word(enum acl_operation operation, struct arena *a);
+
 /* The first argument, with "User:" added unless it names its type. Null if there is no argument. */
 struct slice acl_options_principal(struct cli *cli);
 /* The principal of the client that the first argument names. It differs from the above for a user

@@ -13,6 +13,7 @@ struct user_change {
     bool keeps_existing;                  /* user_create succeeds if the user exists */
 };
 
+struct user_change user_change_of_arguments(const struct args *args);
 int user_create(struct cli *cli, const struct user_change *change);
 int user_change_password(struct cli *cli, const struct user_change *change);
 

@@ -155,14 +155,20 @@ static const struct topic_option *option_of(const struct incremental_alter_confi
                                                  : topic_option_of_broker(name);
 }
 
-static bool concerns_retention(const struct incremental_alter_configs_resource *change)
+bool loss_preview_concerns(const struct topic_option *option)
 {
     static const char *const names[] = { "retention.ms",     "retention.bytes",
                                          "cleanup.policy",   TOPIC_QUEUE_RETENTION,
                                          TOPIC_QUEUE_PERIOD, "remote.storage.enable" };
+    for (size_t i = 0; option != NULL && i < sizeof names / sizeof *names; i++)
+        if (strcmp(option->name, names[i]) == 0) return true;
+    return false;
+}
+
+static bool concerns_retention(const struct incremental_alter_configs_resource *change)
+{
     for (uint32_t i = 0; i < change->configs.n; i++)
-        for (size_t j = 0; j < sizeof names / sizeof *names; j++)
-            if (option_of(change, i) == topic_option_find(slice_of_text(names[j]))) return true;
+        if (loss_preview_concerns(option_of(change, i))) return true;
     return false;
 }
 
@@ -263,7 +269,10 @@ static bool warn_of_all_topics(struct cli *cli, struct brokers *b,
         if (has_shown_enough(cli, shown)) break;
         struct arena outer = scratch_begin(cli);
         const char *topic = arena_text(&cli->arena, s.partitions.at[i].topic);
-        shown += !topic_set_is_internal(topic) && warn_of_topic(cli, b, topic, change);
+        bool is_shielded =
+            cli->step != NULL && json_object_get(cli->step->shielded_topics, topic) != NULL;
+        shown +=
+            !topic_set_is_internal(topic) && !is_shielded && warn_of_topic(cli, b, topic, change);
         scratch_end(cli, outer);
     }
     return shown > 0;

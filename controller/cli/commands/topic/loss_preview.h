@@ -3,6 +3,7 @@
 #ifndef FLOTILLA_CLI_LOSS_PREVIEW_H
 #define FLOTILLA_CLI_LOSS_PREVIEW_H
 
+#include "common/config/topic.h"
 #include "controller/cli/client/topic_set.h"
 #include "proto/gen/incremental_alter_configs.h"
 
@@ -10,5 +11,7 @@ void loss_preview_deletion(struct cli *cli, const struct topic_set *topics);
 /* `change` names a topic or the cluster's defaults. Returns false only if it is known to delete nothing. */
 bool loss_preview_settings(struct cli *cli,
                            const struct incremental_alter_configs_resource *change);
+/* Whether some change of this setting can delete records. False for NULL. */
+bool loss_preview_concerns(const struct topic_option *option);
 
 #endif
