@@ -1,0 +1,101 @@
+/* What the parts of the comparison share. Only the compare*.c files include it. */
+#ifndef FLOTILLA_CLI_COMPARE_IMPL_H
+#define FLOTILLA_CLI_COMPARE_IMPL_H
+
+#include "controller/cli/commands/cluster_file/compare.h"
+#include "controller/cli/commands/cluster_file/draft.h"
+
+#define NO_PLACE ((struct file_place){ 0 })
+
+struct comparer {
+    const struct compare_input *in;
+    struct plan *plan;
+    /* The topic settings whose default the plan changes in a way that may lose records. */
+    ARRAY_OF(const char *) risky_defaults;
+    bool changes_defaults;
+    bool admits_acls; /* a step makes the cluster accept ACLs */
+    /* private */
+    struct args *args;
+};
+
+void compare_cluster_settings(struct comparer *c);
+void compare_topics(struct comparer *c);
+void compare_queues(struct comparer *c);
+void compare_subscriptions(struct comparer *c);
+void compare_groups(struct comparer *c);
+void compare_schemas(struct comparer *c);
+void compare_users(struct comparer *c);
+void compare_quotas(struct comparer *c);
+void compare_acls(struct comparer *c);
+
+/* ---- compare.c ---- */
+
+struct draft comparer_draft(const struct comparer *c, const char *group, const char *name,
+                            const char *argument);
+/* Parses the draft, closes it, and calls `read` with a struct cli that has no connections. What `read`
+ * allocates there is gone afterwards. A failure is an error of the plan, unless `place` has no file. */
+bool comparer_read(struct comparer *c, struct draft *take_d, struct file_place place,
+                   int (*read)(struct cli *cli, void *arg), void *arg);
+/* "topic orders", or "the cluster". */
+const char *comparer_title(struct comparer *c, const struct declaration *d);
+/* Sets *live to the cluster's side, or to NULL if it is absent. Returns false, after a remark, if the
+ * object cannot be compared. */
+bool comparer_find_live(struct comparer *c, const struct declaration *d,
+                        const struct declaration **live);
+/* Returns true, after a remark, if the object would write to one that a mirror still decides. */
+bool comparer_awaits_mirror(struct comparer *c, const struct declaration *d,
+                            enum declaration_kind kind, const char *name);
+/* Whether the files declare it, and the cluster lacks it. False for a NULL name. */
+bool comparer_creates(const struct comparer *c, enum declaration_kind kind, const char *name);
+/* The same for a topic or a queue. */
+bool comparer_creates_topic(const struct comparer *c, const char *name);
+/* The object in the previous files, or NULL. */
+const struct declaration *comparer_previous(const struct comparer *c, const struct declaration *d);
+/* For a step that makes its caller the owner of a path along which brokers copy records. */
+void comparer_note_owner(struct comparer *c, struct plan_step *step, const char *source,
+                         const char *destination);
+
+/* JSON objects serve as hash tables. These accept any bytes. */
+static inline void table_put(json_t *table, const char *key, const char *text)
+{
+    json_object_set_new_nocheck(table, key, json_string_nocheck(text));
+}
+
+static inline bool table_has(const json_t *table, const char *key)
+{
+    return json_object_get(table, key) != NULL;
+}
+
+/* ---- compare_settings.c ---- */
+
+/* A table of settings maps each name to its meaning: a text that is the same for all spellings of a
+ * value, such as "7d" for 604800000. This adds one, or returns false after an error for a declaration
+ * that is not `is_lenient`. */
+struct settings_reading {
+    struct comparer *c;
+    const struct declaration *object;
+    bool is_lenient; /* the object comes from the cluster or from the previous files */
+    json_t *table;
+};
+bool settings_put(const struct settings_reading *r, struct slice name, struct slice value);
+/* The place for comparer_read. */
+struct file_place settings_place(const struct settings_reading *r);
+
+/* The three command lines that may follow from one object's differences. */
+struct edits {
+    struct comparer *c;
+    const struct declaration *object;
+    struct draft change, removal, extra;
+    bool removes_later; /* in PHASE_REMOVE_SETTINGS, and not in the step of the changes */
+};
+
+struct edits edits_begin(struct comparer *c, const struct declaration *object, const char *group);
+/* Adds --set if the wanted meaning differs. `has` is NULL if the object lacks the setting. */
+void edits_set(struct edits *e, const char *name, const char *wanted, const char *has);
+/* The draft for something that the files lack. `was_declared`: the previous files have it. */
+struct draft *edits_removal(struct edits *e, bool was_declared);
+void edits_unset(struct edits *e, const char *name, const char *has, bool was_declared);
+/* Returns the step of the changes, or NULL if there is none. */
+struct plan_step *edits_end(struct edits *e, enum plan_phase phase);
+
+#endif

@@ -1,0 +1,146 @@
+/* Compares the subscriptions of the files' queues. */
+#include "common/filter/message_filter.h"
+#include "controller/cli/client/subscription_client.h"
+#include "controller/cli/commands/cluster_file/compare_impl.h"
+
+/* `queue subscribe` keeps what it is not given, so a removal sets the value of a new subscription. */
+static const struct {
+    const char *option, *preset;
+    enum subscription_attribute attribute;
+} attributes[] = {
+    { "filter", "{}", SUBSCRIPTION_FILTER },
+    { "filter-on", "headers", SUBSCRIPTION_SCOPE },
+    { "delivery", "raw", SUBSCRIPTION_ENVELOPE },
+};
+
+struct subscription_reading {
+    const struct subscription *stored;
+    struct subscription result; /* it borrows from the declarations */
+};
+
+static int read_subscription(struct cli *cli, void *arg)
+{
+    struct subscription_reading *r = arg;
+    r->result = subscription_change_of(cli->args, r->stored).to;
+    struct err err;
+    if (r->result.filter.n > 0 &&
+        message_filter_compile(r->result.filter,
+                               r->result.filters_body ? FILTER_ON_BODY : FILTER_ON_ATTRIBUTES,
+                               &cli->arena, &err) == NULL)
+        return cli_fail(cli, CLI_USAGE, "invalid filter: %s", err.text);
+    return CLI_DONE;
+}
+
+static struct draft subscription_draft(struct comparer *c, const char *command,
+                                       const struct declaration *d)
+{
+    struct draft line = comparer_draft(c, "queue", command, d->name);
+    draft_argument(&line, d->topic);
+    return line;
+}
+
+static bool read_declared(struct comparer *c, const struct declaration *d,
+                          struct subscription_reading *r)
+{
+    struct draft line = subscription_draft(c, "subscribe", d);
+    draft_declared_options(&line, d);
+    return comparer_read(c, &line, d->place, read_subscription, r);
+}
+
+static void change(struct comparer *c, const struct declaration *d, const struct declaration *live,
+                   unsigned differences)
+{
+    const struct declaration *previous =
+        declarations_find_subscription(c->in->previous, d->name, d->topic);
+    struct draft line = subscription_draft(c, "subscribe", d);
+    struct draft extra = subscription_draft(c, "subscribe", d);
+    for (size_t i = 0; i < sizeof attributes / sizeof *attributes; i++) {
+        const char *key = attributes[i].option, *preset = attributes[i].preset;
+        const char *has = declared_text(&live->options, key, preset);
+        const char *wanted = declared_text(&d->options, key, NULL);
+        if (wanted != NULL ? (differences & attributes[i].attribute) == 0
+                           : strcmp(has, preset) == 0)
+            continue;
+        bool was_declared = previous != NULL && declared_find(&previous->options, key) != NULL;
+        struct draft *to = wanted != NULL || was_declared || c->in->prunes ? &line : &extra;
+        struct plan_change x = { key, has, .to = wanted != NULL ? wanted : preset };
+        draft_option(to, key, x.to);
+        ARRAY_APPEND(&to->changes, x);
+    }
+    if (extra.changes.n > 0) draft_to_extra(&extra, d->place, NULL);
+    if (line.changes.n > 0)
+        comparer_note_owner(c, draft_to_step(&line, d, PHASE_SUBSCRIBE, STEP_CHANGES), d->topic,
+                            d->name);
+    draft_close(&line);
+    draft_close(&extra);
+}
+
+/* The comparison of the queue has a remark for the other cases. */
+static bool is_comparable(const struct comparer *c, const char *queue)
+{
+    enum live_state state = live_cluster_find(c->in->live, DECLARED_QUEUE, queue).state;
+    const char *target =
+        declared_text(&declarations_find(c->in->files, DECLARED_QUEUE, queue)->options,
+                      "dead-letters", queue);
+    return (state == LIVE_PRESENT || state == LIVE_ABSENT) &&
+           live_cluster_mirror_of(c->in->live, DECLARED_QUEUE, queue) == NULL &&
+           live_cluster_mirror_of(c->in->live, DECLARED_QUEUE, target) == NULL;
+}
+
+static void compare_subscription(struct comparer *c, const struct declaration *d)
+{
+    const struct declaration *live =
+        declarations_find_subscription(&c->in->live->set, d->name, d->topic);
+    struct subscription_reading has = { 0 }, wanted = { .stored = &has.result };
+    if (live == NULL || !read_declared(c, live, &has)) wanted.stored = NULL;
+    if (!read_declared(c, d, &wanted) || !is_comparable(c, d->name) ||
+        comparer_awaits_mirror(c, d, DECLARED_TOPIC, d->topic))
+        return;
+    if (live != NULL) {
+        change(c, d, live, subscription_differences(&has.result, &wanted.result));
+        return;
+    }
+    struct draft line = subscription_draft(c, "subscribe", d);
+    draft_declared_options(&line, d);
+    struct plan_step *step = draft_to_step(&line, d, PHASE_SUBSCRIBE, STEP_CREATES);
+    step->depends = comparer_creates_topic(c, d->name) || comparer_creates_topic(c, d->topic);
+    comparer_note_owner(c, step, d->topic, d->name);
+}
+
+/* Applications subscribe too, and the queue would never get what the subscription has not passed. So one
+ * that the files lack blocks nothing, and leaves only if its queue accepts that. */
+static void remove_subscription(struct comparer *c, const struct declaration *queue,
+                                const struct declaration *live)
+{
+    struct draft line = subscription_draft(c, "unsubscribe", live);
+    struct plan_change removal = { "subscription", live->topic, "none", .may_lose = true };
+    bool is_accepted = plan_change_is_accepted(queue, &removal);
+    bool removes = c->in->prunes ||
+                   declarations_find_subscription(c->in->previous, live->name, live->topic) != NULL;
+    ARRAY_APPEND(&line.changes, removal);
+    if (removes && is_accepted)
+        draft_to_step(&line, queue, PHASE_REMOVE_SETTINGS, STEP_REMOVES)->comment = NULL;
+    else if (is_accepted)
+        draft_to_extra(&line, queue->place, NULL);
+    else
+        draft_to_extra(
+            &line, queue->place,
+            plan_printf(
+                c->plan,
+                "%saccept: [subscription %s to none] in the queue, because it can lose messages",
+                removes ? "" : "--prune, and ", live->topic));
+}
+
+void compare_subscriptions(struct comparer *c)
+{
+    const struct declarations *files = c->in->files, *live = &c->in->live->set;
+    for (size_t i = 0; i < files->of[DECLARED_SUBSCRIPTION].n; i++)
+        compare_subscription(c, files->of[DECLARED_SUBSCRIPTION].at[i]);
+    for (size_t i = 0; i < live->of[DECLARED_SUBSCRIPTION].n; i++) {
+        const struct declaration *d = live->of[DECLARED_SUBSCRIPTION].at[i];
+        const struct declaration *queue = declarations_find(files, DECLARED_QUEUE, d->name);
+        if (queue != NULL && is_comparable(c, d->name) &&
+            declarations_find_subscription(files, d->name, d->topic) == NULL)
+            remove_subscription(c, queue, d);
+    }
+}

@@ -1,0 +1,181 @@
+/* Compares users and quotas. */
+#include "common/base/text.h"
+#include "common/security/access_rows.h"
+#include "common/security/principal.h"
+#include "controller/cli/commands/cluster_file/compare_impl.h"
+#include "controller/cli/commands/security/quota_commands.h"
+
+/* ---- users ---- */
+
+/* NULL if the user has no secret. */
+static const char *secret_of(struct comparer *c, const struct declaration *d)
+{
+    const char *variable = declared_text(&d->options, "password-env", NULL);
+    const char *file = declared_text(&d->options, "password-file", NULL);
+    if (variable == NULL && file == NULL) return NULL;
+    return plan_printf(c->plan, "with the password of %s%s on standard input",
+                       variable != NULL ? "$" : "", variable != NULL ? variable : file);
+}
+
+static void compare_user(struct comparer *c, const struct declaration *d)
+{
+    const struct declaration *live;
+    if (!principal_name_is_valid(slice_of_text(d->name))) {
+        plan_remark(c->plan, REMARK_ERROR, d->place,
+                    "a user name must have 1 to %d bytes of UTF-8 without control characters",
+                    PRINCIPAL_NAME_MAX);
+        return;
+    }
+    if (!comparer_find_live(c, d, &live)) return;
+    const char *secret = secret_of(c, d);
+    if (live != NULL && (secret == NULL || !c->in->sets_passwords)) {
+        c->plan->leaves_passwords = true;
+        return;
+    }
+    struct slice caller = slice_of_text(c->in->live->caller);
+    bool is_caller =
+        live != NULL && slice_take_prefix(&caller, "User:") && slice_equal_text(caller, d->name);
+    struct draft line = comparer_draft(c, "user", live != NULL ? "password" : "create", d->name);
+    draft_declared_options(&line, d);
+    draft_to_step(&line, d, is_caller ? PHASE_OWN_PASSWORD : PHASE_USERS,
+                  live != NULL ? STEP_CHANGES : STEP_CREATES)
+        ->comment = secret != NULL ? secret : "it needs password-env or password-file";
+}
+
+void compare_users(struct comparer *c)
+{
+    for (size_t i = 0; i < c->in->files->of[DECLARED_USER].n; i++)
+        compare_user(c, c->in->files->of[DECLARED_USER].at[i]);
+}
+
+/* ---- quotas ---- */
+
+struct quota_reading {
+    struct plan *plan;
+    const char *clients; /* the same text for the same clients */
+    json_t *limits;      /* from names to numbers as text */
+};
+
+static int read_quota(struct cli *cli, void *arg)
+{
+    struct quota_reading *r = arg;
+    struct quota_change change;
+    struct text clients = { 0 };
+    if (quota_change_parse(cli, &change) != CLI_DONE) return CLI_USAGE;
+    for (uint32_t i = 0; i < change.clients.n; i++) {
+        struct slice type = change.clients.at[i].type, name = change.clients.at[i].name;
+        struct env_ip ip = { 0 };
+        if (slice_equal_text(type, ACCESS_ENTITY_IP) && !slice_is_null(name) &&
+            acl_host_parse(name, &ip))
+            name = slice_of(&ip, sizeof ip);
+        text_add(&clients, " %.*s%s", (int)type.n, (const char *)type.at,
+                 slice_is_null(name) ? "" : "=");
+        for (size_t j = 0; j < name.n; j++) text_add(&clients, "%02x", name.at[j]);
+    }
+    r->clients = plan_printf(r->plan, "%s", clients.at);
+    text_close(&clients);
+    r->limits = json_object();
+    for (uint32_t i = 0; i < change.n; i++)
+        table_put(r->limits, quota_kind_name(quota_kind_of(change.limits[i].key)),
+                  arena_printf(&cli->arena, "%.15g", change.limits[i].value));
+    return CLI_DONE;
+}
+
+static struct draft quota_draft(struct comparer *c, const char *command,
+                                const struct declaration *d)
+{
+    struct draft line = comparer_draft(c, "quota", command, NULL);
+    draft_declared_options(&line, d);
+    return line;
+}
+
+/* Adds the quota's limits to `table` under its clients, and returns those, or NULL. */
+static const char *add_quota(struct comparer *c, const struct declaration *d,
+                             struct file_place place, json_t *table)
+{
+    struct quota_reading r = { .plan = c->plan };
+    struct draft line = quota_draft(c, "set", d);
+    draft_declared_settings(&line, d);
+    if (!comparer_read(c, &line, place, read_quota, &r)) return NULL;
+    json_object_set_new_nocheck(table, r.clients, r.limits);
+    return r.clients;
+}
+
+static void set_quota(struct comparer *c, const struct declaration *d, const json_t *wanted,
+                      const json_t *has)
+{
+    struct draft line = quota_draft(c, "set", d);
+    for (size_t i = 0; i < d->settings.n; i++) {
+        const struct declared_value *limit = &d->settings.at[i];
+        const char *present = tree_text(has, limit->key);
+        if (json_equal(json_object_get(wanted, limit->key), json_object_get(has, limit->key)))
+            continue;
+        draft_setting(&line, limit->key, limit->text);
+        ARRAY_APPEND(&line.changes,
+                     (struct plan_change){
+                         limit->key, plan_printf(c->plan, "%s", present != NULL ? present : "none"),
+                         .to = limit->text });
+    }
+    if (line.changes.n > 0) {
+        struct plan_step *step =
+            draft_to_step(&line, d, PHASE_QUOTAS, has != NULL ? STEP_CHANGES : STEP_CREATES);
+        if (has == NULL) step->comment = NULL;
+    }
+    draft_close(&line);
+}
+
+/* `wanted` and `previous` may be NULL. */
+static void remove_quota(struct comparer *c, const struct declaration *live, const json_t *wanted,
+                         const json_t *previous)
+{
+    const char *user = declared_text(&live->options, "for-user", NULL);
+    bool is_owned = wanted != NULL ||
+                    (user != NULL && declarations_find(c->in->files, DECLARED_USER, user) != NULL);
+    struct draft removal = quota_draft(c, "delete", live), extra = quota_draft(c, "delete", live);
+    for (size_t i = 0; i < live->settings.n; i++) {
+        const struct declared_value *limit = &live->settings.at[i];
+        bool was_declared = table_has(previous, limit->key);
+        if (table_has(wanted, limit->key) || (!is_owned && !was_declared)) continue;
+        struct draft *to = c->in->prunes || was_declared ? &removal : &extra;
+        draft_argument(to, limit->key);
+        ARRAY_APPEND(&to->changes, (struct plan_change){ limit->key, limit->text, .to = "none" });
+    }
+    if (removal.changes.n > 0)
+        draft_to_step(&removal, NULL, PHASE_REMOVE_SETTINGS, STEP_REMOVES)->is_accepted = true;
+    if (extra.changes.n > 0) draft_to_extra(&extra, NO_PLACE, NULL);
+    draft_close(&removal);
+    draft_close(&extra);
+}
+
+void compare_quotas(struct comparer *c)
+{
+    const struct declarations *files = c->in->files, *live = &c->in->live->set;
+    const char *mirror = live_cluster_mirror_of(c->in->live, DECLARED_QUOTA, "");
+    const char *unlisted = c->in->live->unlisted[DECLARED_QUOTA];
+    json_t *wanted = json_object(), *has = json_object(), *previous = json_object();
+    ARRAY_OF(const char *) live_clients = { 0 };
+    for (size_t i = 0; i < c->in->previous->of[DECLARED_QUOTA].n; i++)
+        add_quota(c, c->in->previous->of[DECLARED_QUOTA].at[i], NO_PLACE, previous);
+    for (size_t i = 0; i < live->of[DECLARED_QUOTA].n; i++)
+        ARRAY_APPEND(&live_clients, add_quota(c, live->of[DECLARED_QUOTA].at[i], NO_PLACE, has));
+    for (size_t i = 0; i < files->of[DECLARED_QUOTA].n; i++) {
+        const struct declaration *d = files->of[DECLARED_QUOTA].at[i];
+        const char *clients = add_quota(c, d, d->place, wanted);
+        if (clients != NULL && mirror == NULL && unlisted == NULL)
+            set_quota(c, d, json_object_get(wanted, clients), json_object_get(has, clients));
+    }
+    for (size_t i = 0; mirror == NULL && i < live_clients.n; i++)
+        if (live_clients.at[i] != NULL)
+            remove_quota(c, live->of[DECLARED_QUOTA].at[i],
+                         json_object_get(wanted, live_clients.at[i]),
+                         json_object_get(previous, live_clients.at[i]));
+    bool has_quotas = json_object_size(wanted) + json_object_size(previous) > 0;
+    if (mirror != NULL && has_quotas)
+        plan_remark(c->plan, REMARK_SKIPPED, NO_PLACE, "the quotas are left to mirror %s", mirror);
+    else if (unlisted != NULL && (has_quotas || (c->in->prunes && files->of[DECLARED_USER].n > 0)))
+        plan_remark(c->plan, REMARK_UNKNOWN, NO_PLACE, "the quotas are unknown: %s", unlisted);
+    ARRAY_FREE(&live_clients);
+    json_decref(wanted);
+    json_decref(has);
+    json_decref(previous);
+}
