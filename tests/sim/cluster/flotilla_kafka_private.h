@@ -106,6 +106,8 @@ struct kafka *kafka_writer_client(const struct kafka_writer *w);
 uint64_t kafka_writer_key(const struct kafka_writer *w, uint64_t value);
 /* The first key of each batch gets up to this many more bytes. Not for compacted topics. */
 void kafka_writer_pad(struct kafka_writer *w, size_t bytes_max);
+/* Value n gets the header "kind" with the digit n % kinds. */
+void kafka_writer_label(struct kafka_writer *w, uint64_t kinds);
 /* Its records' timestamps are this much earlier than its clock. */
 void kafka_writer_backdate(struct kafka_writer *w, int64_t by_ms);
 

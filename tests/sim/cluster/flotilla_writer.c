@@ -46,7 +46,8 @@ struct kafka_writer {
     int16_t epoch;
     int32_t sequence_next;
     uint64_t value_next;
-    uint64_t keys; /* 0: one, its name */
+    uint64_t keys;  /* 0: one, its name */
+    uint64_t kinds; /* 0: the records have no header */
     size_t padding_bytes_max;
     int64_t backdated_ms;
     struct list batches;
@@ -101,6 +102,11 @@ struct kafka_writer *kafka_writer_new(struct kafka *k, const char *name, const c
 void kafka_writer_keys(struct kafka_writer *w, uint64_t keys)
 {
     w->keys = keys;
+}
+
+void kafka_writer_label(struct kafka_writer *w, uint64_t kinds)
+{
+    w->kinds = kinds;
 }
 
 void kafka_writer_backdate(struct kafka_writer *w, int64_t by_ms)
@@ -210,6 +216,28 @@ int64_t kafka_writer_end(const struct kafka_writer *w)
 
 /* ---- one batch ---- */
 
+static struct buf *labeled_batch(const struct kafka_batch *b, struct record *records,
+                                 struct record_batch_options options)
+{
+    struct writer all, header;
+    writer_init(&all, NULL);
+    for (uint32_t i = 0; i < b->n; i++) {
+        char kind = (char)('0' + (b->first + i) % b->writer->kinds);
+        writer_init(&header, NULL);
+        record_header_encode(&header, slice_of_text("kind"), slice_of(&kind, 1));
+        struct buf *headers = writer_finish_buf(&header);
+        records[i].headers = buf_slice(headers);
+        records[i].headers_n = 1;
+        record_encode(&all, &records[i], records->timestamp_ms, i);
+        buf_unref(headers);
+    }
+    struct buf *encoded = writer_finish_buf(&all);
+    struct buf *batch = record_batch_around(NULL, buf_slice(encoded), b->n, records->timestamp_ms,
+                                            records->timestamp_ms, options);
+    buf_unref(encoded);
+    return batch;
+}
+
 static struct buf *batch_bytes(const struct kafka_batch *b)
 {
     const struct kafka_writer *w = b->writer;
@@ -228,11 +256,11 @@ static struct buf *batch_bytes(const struct kafka_batch *b)
     size_t key_bytes = records[0].key.n + (b->first * 104729) % (w->padding_bytes_max + 1);
     uint8_t *key = memset(malloc(key_bytes), '.', key_bytes);
     records[0].key = slice_of(memcpy(key, keys[0], records[0].key.n), key_bytes);
-    struct buf *batch =
-        record_batch_new(NULL, records, b->n,
-                         (struct record_batch_options){ .producer_id = w->producer_id,
-                                                        .producer_epoch = w->epoch,
-                                                        .base_sequence = b->sequence });
+    struct record_batch_options options = { .producer_id = w->producer_id,
+                                            .producer_epoch = w->epoch,
+                                            .base_sequence = b->sequence };
+    struct buf *batch = w->kinds > 0 ? labeled_batch(b, records, options)
+                                     : record_batch_new(NULL, records, b->n, options);
     free(key);
     return batch;
 }

@@ -95,7 +95,8 @@ struct verb {
     X(dedup, dedup_workload, 61)                                                                   \
     X(growth, growth_workload, 67)                                                                 \
     X(backfill, backfill, 83)                                                                      \
-    X(stalls, stall_workload, 79)
+    X(stalls, stall_workload, 79)                                                                  \
+    X(feeds, feed_workload, 71)
 
 enum { SCENARIO_COMBINED_EVERY = 17 };
 

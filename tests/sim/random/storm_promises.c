@@ -269,6 +269,9 @@ static void retention_takes_only_what_is_due(struct promises *p, const struct se
     if (x->facts.id.raft_group != METADATA_RAFT_GROUP &&
         strcmp(partition_spec(partition)->topic, STORM_BACKFILL_TOPIC) == 0)
         return; /* see RT1 */
+    if (x->facts.id.raft_group != METADATA_RAFT_GROUP &&
+        partition_spec(partition)->config.role.kind == TOPIC_SNS)
+        return; /* see F6 */
     /* The checkers of transactions, queues and tiering excuse whatever lies below the log start. */
     if (x->facts.id.raft_group != METADATA_RAFT_GROUP && storm_keeps_all(p->s))
         BROKEN(p, "retention takes too much: %s has no limit", x->folder);

@@ -1,0 +1,296 @@
+/* The invariants of subscriptions:
+ *
+ * F1  A matching record that is written after Subscribe returns reaches the queue, and no other does.
+ * F2  Without a failover or a restore, each arrives once, and in the order of its partition.
+ * F3  A stalled subscription delays no other, and no writer.
+ * F4  No batch is sent for a denied owner. scenarios/test_queue_subscriptions.c checks that one.
+ * F5  Subscribing again changes no offset.
+ * F6  Retention never passes a subscription of an SNS topic. */
+#include "tests/sim/cluster/feed_workload.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "common/config/sqs_queue.h"
+#include "common/config/topic.h"
+#include "proto/feed_request.h"
+#include "proto/gen/alter_share_group_offsets.h"
+#include "proto/kafka_error.h"
+#include "tests/sim/cluster/consumed_log.h"
+#include "tests/sim/cluster/share_admin.h"
+#include "tests/sim/cluster/sim_operator.h"
+
+#define FAIL(w, ...) kafka_fail((w)->client, __VA_ARGS__)
+#define RUN(w, ...)                                                                                \
+    do {                                                                                           \
+        if (operator_runs(&(w)->op, __VA_ARGS__) != 0) FAIL(w, "%s", (w)->op.error);               \
+    } while (0)
+
+enum { KINDS = 3, WRITERS_MAX = 26, CLIENTS_MAX = 6, PATIENCE_MS = 120000, RESUBSCRIBE_MS = 300 };
+
+enum queue { ALL, LATE, NONE, FULL };
+const char *const feed_queue_names[FEED_QUEUES] = { "feed-all", "feed-late", "feed-none",
+                                                    "feed-full" };
+static const struct {
+    const char *filter;
+    unsigned kinds; /* a bit for each that matches */
+} filters[FEED_QUEUES] = {
+    [ALL] = { "{}", 07 },
+    [LATE] = { "{\"kind\":[\"1\"]}", 02 },
+    [NONE] = { "{\"kind\":[\"9\"]}", 0 },
+    [FULL] = { "{\"kind\":[{\"anything-but\":\"1\"}]}", 05 },
+};
+static const char *const topics[] = { FEED_EVENTS, FEED_NEWS };
+
+/* The model of one writer, whose name is the letter of its index. */
+struct stream {
+    struct kafka_writer *writer;
+    bool is_news;
+    /* The queue LATE gets no value below the first, and every matching one from the second on. */
+    uint64_t acked_before_late, written_before_late;
+};
+
+struct feed_workload {
+    struct flotilla *f;
+    struct sim_operator op;
+    struct kafka *client, *clients[CLIENTS_MAX]; /* the current one, and all so far */
+    size_t clients_n;
+    struct stream streams[WRITERS_MAX];
+    size_t streams_n;
+    bool may_repeat;
+    enum { RUNNING, STOPPING, STOPPED } phase;
+    struct kafka_request resubscribe;
+};
+
+static uint64_t draw(const struct feed_workload *w, uint64_t below)
+{
+    return sim_random(flotilla_sim(w->f), below);
+}
+
+/* ---- the clients ---- */
+
+static void add_writer(struct feed_workload *w, const char *topic, int32_t partition)
+{
+    ASSERT(w->streams_n < WRITERS_MAX);
+    const char name[] = { (char)('a' + w->streams_n), '\0' };
+    struct stream *s = &w->streams[w->streams_n++];
+    s->writer = kafka_writer_new(w->client, name, topic, partition, (struct sim_range){ 5, 400 });
+    s->is_news = strcmp(topic, FEED_NEWS) == 0;
+    kafka_writer_label(s->writer, KINDS);
+}
+
+static void ignore_response(struct kafka_request *r, enum status result, struct reader *body)
+{
+}
+
+/* It asks any broker, and so reaches the coordinator now and then. */
+static void resubscribe(void *arg)
+{
+    struct feed_workload *w = arg;
+    if (!w->resubscribe.is_running && w->phase == STOPPING) {
+        w->phase = STOPPED;
+        return;
+    }
+    sim_at(flotilla_sim(w->f), RESUBSCRIBE_MS, resubscribe, w);
+    if (w->resubscribe.is_running) return;
+    char group[32];
+    snprintf(group, sizeof group, "%s" FEED_GROUP_SUFFIX, feed_queue_names[draw(w, FULL)]);
+    struct alter_share_group_offsets_partition partition = { .start_offset = FEED_OFFSET_OPEN };
+    struct alter_share_group_offsets_topic topic = { .name = slice_of_text(topics[draw(w, 2)]),
+                                                     .partitions = { .at = &partition, .n = 1 } };
+    struct alter_share_group_offsets_request q = { .group_id = slice_of_text(group),
+                                                   .topics = { .at = &topic, .n = 1 } };
+    struct writer bytes;
+    kafka_begin(w->client, &w->resubscribe, draw(w, w->client->brokers_n),
+                API_ALTER_SHARE_GROUP_OFFSETS, &bytes);
+    alter_share_group_offsets_request_encode(&bytes, w->resubscribe.version, &q);
+    kafka_send(&w->resubscribe, &bytes, KAFKA_ANSWER_MS, ignore_response);
+}
+
+static void connect_to(struct feed_workload *w, struct flotilla *f)
+{
+    char host[32];
+    int brokers[FLOTILLA_BROKERS + 1] = { 0 };
+    for (int n = 1; n <= flotilla_brokers(f); n++) brokers[n - 1] = n;
+    ASSERT(w->clients_n < CLIENTS_MAX);
+    if (w->op.admin != NULL) sysadmin_free(w->op.admin);
+    w->f = f;
+    snprintf(host, sizeof host, "feed-operator%zu", w->clients_n);
+    w->op = (struct sim_operator){ .f = f, .admin = sysadmin_new(f, host) };
+    snprintf(host, sizeof host, "feed-client%zu", w->clients_n);
+    w->client = w->clients[w->clients_n++] = kafka_new(f, host, brokers);
+}
+
+static void start_writers(struct feed_workload *w)
+{
+    add_writer(w, FEED_EVENTS, 0);
+    add_writer(w, FEED_EVENTS, 1);
+    add_writer(w, FEED_NEWS, 0);
+    if (!kafka_writer_run(w->streams[w->streams_n - 1].writer, 10, PATIENCE_MS))
+        FAIL(w, "F3: a writer makes no progress");
+}
+
+static void subscribe(struct feed_workload *w, enum queue queue)
+{
+    for (size_t i = 0; i < sizeof topics / sizeof *topics; i++)
+        RUN(w, "queue subscribe %s %s --filter %s", feed_queue_names[queue], topics[i],
+            filters[queue].filter);
+}
+
+struct feed_workload *feed_workload_new(struct flotilla *f, const char *topic_config)
+{
+    struct feed_workload *w = calloc(1, sizeof *w);
+    ASSERT(w != NULL);
+    connect_to(w, f);
+    RUN(w, "topic create " FEED_EVENTS " --partitions 2 --wait --config retention.bytes=-1%s",
+        topic_config);
+    RUN(w,
+        "topic create " FEED_NEWS " --partitions 1 --wait --config " SNS_SETTING_CREATED
+        "=1 --config retention.ms=1000 --config segment.ms=1000%s",
+        topic_config);
+    for (enum queue q = ALL; q <= FULL; q++)
+        RUN(w,
+            "topic create %s --partitions 1 --wait --config " TOPIC_QUEUE_GROUP
+            "=%s.sqs --config " TOPIC_QUEUE_RETENTION "=true --config retention.bytes=%d%s",
+            feed_queue_names[q], feed_queue_names[q], q == FULL ? 1 : -1, topic_config);
+    for (enum queue q = ALL; q <= FULL; q++)
+        if (q != LATE) subscribe(w, q);
+    start_writers(w);
+    for (struct stream *s = w->streams; s < w->streams + w->streams_n; s++)
+        s->acked_before_late = kafka_writer_acked(s->writer);
+    subscribe(w, LATE);
+    for (struct stream *s = w->streams; s < w->streams + w->streams_n; s++)
+        s->written_before_late = kafka_writer_written(s->writer);
+    resubscribe(w);
+    return w;
+}
+
+static bool has_stopped(void *arg)
+{
+    const struct feed_workload *w = arg;
+    for (size_t i = 0; i < w->streams_n; i++)
+        if (!kafka_writer_is_idle(w->streams[i].writer)) return false;
+    return w->phase == STOPPED;
+}
+
+void feed_workload_pause(struct feed_workload *w)
+{
+    if (w->phase == RUNNING) w->phase = STOPPING;
+    for (size_t i = 0; i < w->streams_n; i++) kafka_writer_stop(w->streams[i].writer);
+    if (!flotilla_run_until(w->f, has_stopped, w, PATIENCE_MS)) FAIL(w, "F3: a writer never ends");
+}
+
+void feed_workload_resume(struct feed_workload *w, struct flotilla *at, enum feed_move how)
+{
+    ASSERT(w->phase == STOPPED);
+    w->may_repeat |= how == FEED_MOVE_MAY_REPEAT;
+    w->phase = RUNNING;
+    connect_to(w, at);
+    start_writers(w);
+    resubscribe(w);
+}
+
+void feed_workload_free(struct feed_workload *w)
+{
+    ASSERT(w->phase == STOPPED);
+    for (size_t i = 0; i < w->clients_n; i++) kafka_free(w->clients[i]);
+    sysadmin_free(w->op.admin);
+    free(w);
+}
+
+/* ---- judging ---- */
+
+/* The first value from `n` on that the queue must get; UINT64_MAX if there is none. */
+static uint64_t next_expected(const struct stream *s, enum queue queue, uint64_t n)
+{
+    if (queue == LATE && n < s->written_before_late) n = s->written_before_late;
+    while (n < kafka_writer_written(s->writer) && (filters[queue].kinds >> n % KINDS & 1) == 0) n++;
+    return n < kafka_writer_written(s->writer) ? n : UINT64_MAX;
+}
+
+/* ends[i] is the value after the highest that the queue has of stream i. */
+static void check_message(struct feed_workload *w, enum queue queue, const char *value,
+                          uint64_t *ends)
+{
+    const char *name = feed_queue_names[queue];
+    size_t i = (size_t)(value[0] - 'a');
+    if (i >= w->streams_n || value[1] != '/') FAIL(w, "F1: %s has the message '%s'", name, value);
+    const struct stream *s = &w->streams[i];
+    uint64_t n = strtoull(value + 2, NULL, 10);
+    if ((filters[queue].kinds >> n % KINDS & 1) == 0)
+        FAIL(w, "F1: %s has %s, which does not match", name, value);
+    if (queue == LATE && n < s->acked_before_late)
+        FAIL(w, "F1: %s has %s, which precedes its subscription", name, value);
+    if (n < ends[i] && !w->may_repeat) FAIL(w, "F2: %s has %s twice, or late", name, value);
+    if (n > next_expected(s, queue, ends[i]))
+        FAIL(w, "%s: %s has %s, and lacks %" PRIu64, s->is_news && queue == FULL ? "F6" : "F1",
+             name, value, next_expected(s, queue, ends[i]));
+    if (n >= ends[i]) ends[i] = n + 1;
+}
+
+/* Checks what the queue has. Returns whether that is everything. */
+static bool check_queue(struct feed_workload *w, enum queue queue, uint64_t *messages)
+{
+    uint64_t ends[WRITERS_MAX] = { 0 };
+    struct consumed_log log =
+        consumed_log_read(w->client, feed_queue_names[queue], 0, ISOLATION_UNCOMMITTED);
+    for (size_t i = 0; i < log.records.n; i++)
+        check_message(w, queue, log.records.at[i].value, ends);
+    *messages = log.records.n;
+    consumed_log_close(&log);
+    for (size_t i = 0; i < w->streams_n; i++)
+        if (next_expected(&w->streams[i], queue, ends[i]) != UINT64_MAX) return false;
+    return true;
+}
+
+static int64_t start_offset_of(struct feed_workload *w, enum queue queue, const char *topic)
+{
+    char group[32];
+    struct share_reply reply;
+    snprintf(group, sizeof group, "%s" FEED_GROUP_SUFFIX, feed_queue_names[queue]);
+    struct share_call call = { .action = SHARE_ACTION_DESCRIBE, .group_id = slice_of_text(group) };
+    if (share_admin_call(w->client, topic, 0, &call, &reply) != KAFKA_NONE)
+        FAIL(w, "the group %s cannot be described", group);
+    return reply.start_offset;
+}
+
+/* It also waits until the subscription has passed what does not match. */
+static uint64_t await_queue(struct feed_workload *w, enum queue queue, const char *invariant)
+{
+    uint64_t messages, end_ms = sim_now_ms(flotilla_sim(w->f)) + PATIENCE_MS;
+    while (start_offset_of(w, queue, FEED_NEWS) < blocking_log_end(w->client, FEED_NEWS, 0) ||
+           !check_queue(w, queue, &messages)) {
+        if (sim_now_ms(flotilla_sim(w->f)) > end_ms)
+            FAIL(w, "%s: %s never gets all its messages", invariant, feed_queue_names[queue]);
+        flotilla_run(w->f, 1000);
+    }
+    return messages;
+}
+
+static void check_stalled_subscription(struct feed_workload *w)
+{
+    uint64_t messages;
+    if (check_queue(w, FULL, &messages)) FAIL(w, "F3: a full queue takes every message");
+    int64_t offset = start_offset_of(w, FULL, FEED_NEWS);
+    int64_t log_start = blocking_log_start(w->client, FEED_NEWS, 0);
+    if (log_start > offset) FAIL(w, "F6: the log starts behind a subscription");
+    subscribe(w, FULL);
+    if (start_offset_of(w, FULL, FEED_NEWS) != offset)
+        FAIL(w, "F5: subscribing again has moved the start offset from %" PRId64, offset);
+}
+
+uint64_t feed_workload_judge(struct feed_workload *w)
+{
+    if (kafka_grow_topic(w->client, FEED_EVENTS, 3, PATIENCE_MS, NULL) != 0)
+        FAIL(w, "the topic gets no further partition");
+    add_writer(w, FEED_EVENTS, 2);
+    if (!kafka_writer_run(w->streams[w->streams_n - 1].writer, 10, PATIENCE_MS))
+        FAIL(w, "F3: a writer makes no progress");
+    feed_workload_pause(w);
+    uint64_t messages = 0;
+    for (enum queue q = ALL; q < FULL; q++) messages += await_queue(w, q, "F3");
+    check_stalled_subscription(w);
+    RUN(w, "topic config %s --set retention.bytes=-1", feed_queue_names[FULL]);
+    return messages + await_queue(w, FULL, "F1");
+}

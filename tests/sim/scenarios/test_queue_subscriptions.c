@@ -1,0 +1,304 @@
+/* What a subscription forwards, when it waits, and what the operator then sees. The invariants are
+ * those of cluster/feed_workload.c. */
+#include "broker/share/share_impl.h"
+#include "common/config/sqs_queue.h"
+#include "tests/lib/c/test.h"
+#include "tests/sim/cluster/share_admin.h"
+#include "tests/sim/cluster/staging_client.h"
+#include "tests/sim/cluster/standby_story.h"
+
+#define HERE TARGET
+#define RUN(...) require(HERE, TEXT(__VA_ARGS__))
+
+enum { FORWARD_MS = 3000 };
+
+static struct sim_operator op;
+
+static void begin_with(struct flotilla_opts opts)
+{
+    opts.controllers = opts.brokers = 1;
+    arena_init(&arena, SIZE_MAX);
+    *HERE = served_cluster_start(flotilla_new(1, &opts));
+    op = (struct sim_operator){ HERE->f, .admin = HERE->admin };
+    RUN("topic create t --partitions 1 --wait");
+    sqs_do(HERE, "CreateQueue", "q");
+}
+
+static void begin_scene(void)
+{
+    begin_with(
+        (struct flotilla_opts){ .broker_sets = { "offsets.topic.num.partitions=1",
+                                                 "log.retention.check.interval.ms=500ms" } });
+}
+
+static int tear_down(void **state)
+{
+    served_cluster_free(HERE);
+    arena_close(&arena);
+    return 0;
+}
+
+/* One record for each letter, with that value and the header "kind". */
+static void publish(const char *topic, const char *letters)
+{
+    for (const char *at = letters; *at != '\0'; at++) {
+        const char *letter = TEXT("%c", *at);
+        staged_send(HERE->client, topic,
+                    (struct staged_record){ .value = letter, .headers = { { "kind", letter } } });
+    }
+}
+
+static const char *values_of(const char *queue)
+{
+    const char *text = "";
+    struct consumed_log log = consumed_log_read(HERE->client, queue, 0, ISOLATION_UNCOMMITTED);
+    for (size_t i = 0; i < log.records.n; i++) text = TEXT("%s%s", text, log.records.at[i].value);
+    consumed_log_close(&log);
+    return text;
+}
+
+#define expect_values(queue, expected)                                                             \
+    (flotilla_run(HERE->f, FORWARD_MS), assert_string_equal(values_of(queue), expected))
+
+static bool status_says(const char *words)
+{
+    json_t *status = operator_status(&op);
+    json_t *lists = json_pack("[O, O]", json_object_get(status, "problems"),
+                              json_object_get(status, "findings"));
+    char *text = json_dumps(lists, 0);
+    json_decref(lists);
+    bool says = strstr(text, words) != NULL;
+    free(text);
+    json_decref(status);
+    return says;
+}
+
+static struct share_partition *share_partition_of(const char *topic)
+{
+    return partition_extension(catalog_find(flotilla_broker(HERE->f, 1)->catalog,
+                                            local_topic(topic)->topic_id, 0,
+                                            CATALOG_ANY_RAFT_GROUP),
+                               EXTENSION_SHARE);
+}
+
+static void restart_broker(const char *const *sets)
+{
+    flotilla_stop(HERE->f, BROKER(1));
+    if (sets != NULL) flotilla_reconfigure(HERE->f, BROKER(1), sets);
+    flotilla_start(HERE->f, BROKER(1));
+    flotilla_settle(HERE->f, PATIENCE_MS);
+}
+
+/* ---- starting and ending ---- */
+
+TEST(a_subscription_gets_only_what_matches_while_it_lasts)
+{
+    begin_scene();
+    publish("t", "a");
+    RUN("queue subscribe q t --filter {\"kind\":[\"a\",\"b\"]}");
+    publish("t", "abc");
+    expect_values("q", "ab");
+    RUN("queue subscribe q t --filter {\"kind\":[\"c\"]}");
+    publish("t", "abc");
+    expect_values("q", "abc");
+    RUN("queue unsubscribe q t --yes");
+    publish("t", "c");
+    RUN("queue subscribe q t");
+    publish("t", "d");
+    expect_values("q", "abcd");
+    assert_string_equal(sqs_work(HERE, "q", SQS_FINISHED), "a");
+}
+
+TEST(a_queue_does_not_inherit_the_backlog_of_a_deleted_one)
+{
+    begin_scene();
+    RUN("queue subscribe q t");
+    RUN("topic delete q --yes --wait");
+    publish("t", "a");
+    sqs_do(HERE, "CreateQueue", "q");
+    RUN("queue subscribe q t");
+    publish("t", "b");
+    expect_values("q", "b");
+}
+
+TEST(the_progress_of_a_deleted_queue_is_swept_and_that_of_a_subscription_cannot_be_deleted)
+{
+    begin_scene();
+    RUN("queue subscribe q t");
+    assert_int_not_equal(operator_runs(&op, "group delete q.sqs-feed --yes"), 0);
+    flotilla_run(HERE->f, 700000);
+    assert_non_null(share_state_next(&share_partition_of("t")->state, NULL));
+    RUN("topic delete q --yes --wait");
+    EVENTUALLY(share_state_next(&share_partition_of("t")->state, NULL) == NULL);
+}
+
+TEST(a_subscription_does_not_make_a_new_share_group_skip_records)
+{
+    begin_scene();
+    RUN("queue subscribe q t");
+    publish("t", "ab");
+    expect_values("q", "ab");
+    enum { EARLIEST_IF_UNREAD = -2 };
+    struct share_reply reply;
+    struct share_call call = { .action = SHARE_ACTION_INITIALIZE,
+                               .group_id = slice_of_text("g"),
+                               .start_timestamp_ms = EARLIEST_IF_UNREAD };
+    assert_int_equal(share_admin_call(HERE->client, "t", 0, &call, &reply), KAFKA_NONE);
+    assert_int_equal(reply.start_offset, 0);
+}
+
+/* ---- what is forwarded ---- */
+
+TEST(compressed_records_are_filtered_by_their_body_and_a_large_one_becomes_a_notice)
+{
+    begin_scene();
+    RUN("topic config t --set compression.type=zstd");
+    RUN("topic config q --set max.message.bytes=2000");
+    RUN("queue subscribe q t --filter-on body --filter {\"n\":[{\"numeric\":[\">\",1]}]}");
+    const char *const bodies[] = { "{\"n\":1}", "{\"n\":2}", "no JSON",
+                                   TEXT("{\"n\":3,\"text\":\"%05000d\"}", 0), "{\"n\":4}" };
+    for (size_t i = 0; i < sizeof bodies / sizeof *bodies; i++)
+        staged_send(HERE->client, "t", (struct staged_record){ .value = bodies[i] });
+    assert_string_equal(sqs_work(HERE, "q", SQS_FINISHED), "{\"n\":2}");
+    assert_non_null(strstr(sqs_work(HERE, "q", SQS_FINISHED), "topic=t partition=0 offset=3"));
+    assert_string_equal(sqs_work(HERE, "q", SQS_FINISHED), "{\"n\":4}");
+}
+
+TEST(a_queue_delays_forwarded_messages_also_across_a_restart)
+{
+    begin_scene();
+    json_decref(
+        sqs_ask(HERE, "SetQueueAttributes", "q", ",\"Attributes\":{\"DelaySeconds\":\"30\"}"));
+    RUN("topic config t --set message.timestamp.type=LogAppendTime");
+    RUN("queue subscribe q t");
+    uint64_t began_ms = now_ms();
+    publish("t", "a");
+    flotilla_run(HERE->f, 10000);
+    publish("t", "b");
+    restart_broker(NULL);
+    flotilla_run(HERE->f, began_ms + 25000 - now_ms());
+    expect_values("q", "");
+    expect_values("q", "a");
+    flotilla_run(HERE->f, 7000);
+    expect_values("q", "ab");
+}
+
+/* ---- stalls ---- */
+
+static void fill_queue(const char *queue)
+{
+    RUN("topic config %s --set retention.bytes=1", queue);
+    sqs_send(HERE, queue, "_");
+}
+
+TEST(more_full_queues_than_ordinary_intents_delay_no_other_and_survive_a_restart)
+{
+    enum { FULL_QUEUES = FORWARD_INTENTS_MAX + 2 };
+    begin_scene();
+    for (int i = 0; i < FULL_QUEUES; i++) {
+        RUN("topic create full%d --partitions 1 --wait --config " TOPIC_QUEUE_GROUP
+            "=full%d.sqs --config " TOPIC_QUEUE_RETENTION "=true --config retention.bytes=1",
+            i, i);
+        publish(TEXT("full%d", i), "_");
+        RUN("queue subscribe full%d t", i);
+    }
+    publish("t", "a");
+    RUN("queue subscribe q t");
+    restart_broker(NULL);
+    publish("t", "b");
+    expect_values("q", "b");
+    assert_string_equal(values_of("full65"), "_");
+    RUN("topic config full65 --set retention.bytes=-1");
+    expect_values("full65", "_ab");
+}
+
+TEST(a_late_subscription_is_named_at_the_lag_limit_of_its_queue)
+{
+    begin_scene();
+    RUN("queue subscribe q t");
+    RUN("queue config q --lag-limit 1m");
+    fill_queue("q");
+    publish("t", "a");
+    flotilla_run(HERE->f, 30000);
+    assert_true(status_says("queue_full"));
+    assert_false(status_says("forwarding_stalled"));
+    assert_false(status_says("to its subscriber, queue q"));
+    EVENTUALLY(status_says("to its subscriber, queue q"));
+    RUN("topic config q --set retention.bytes=-1");
+    EVENTUALLY(!status_says("to its subscriber"));
+}
+
+TEST(an_ordinary_topic_keeps_its_retention_and_the_loss_is_reported)
+{
+    begin_scene();
+    RUN("queue subscribe q t");
+    fill_queue("q");
+    publish("t", "ab");
+    RUN("topic config t --set retention.ms=1000 --set segment.ms=1000");
+    EVENTUALLY(blocking_log_start(HERE->client, "t", 0) == 2);
+    EVENTUALLY(status_says("q.sqs-feed"));
+    RUN("topic config t --set retention.ms=-1");
+    RUN("topic config q --set retention.bytes=-1");
+    publish("t", "c");
+    expect_values("q", "_c");
+}
+
+TEST(an_sns_topic_deletes_its_records_only_when_they_are_forwarded)
+{
+    begin_scene();
+    RUN("topic create n.sns --partitions 1 --wait --config " SNS_SETTING_CREATED
+        "=1 --config retention.ms=1000 --config segment.ms=1000");
+    RUN("queue subscribe q n.sns");
+    fill_queue("q");
+    publish("n.sns", "ab");
+    flotilla_run(HERE->f, 20000);
+    if (blocking_log_start(HERE->client, "n.sns", 0) != 0) fail_msg("F6: the records are gone");
+    RUN("topic config q --set retention.bytes=-1");
+    expect_values("q", "_ab");
+    EVENTUALLY(blocking_log_start(HERE->client, "n.sns", 0) == 2);
+}
+
+TEST(a_subscription_that_waited_passes_the_holes_of_a_compacted_topic)
+{
+    begin_scene();
+    assert_int_equal(kafka_create_compacted(HERE->client, "c", PATIENCE_MS, NULL), 0);
+    RUN("topic config c --set segment.ms=1000");
+    RUN("queue subscribe q c");
+    fill_queue("q");
+    for (const char *pair = "1a2b1c1d3e"; *pair != '\0'; pair += 2) {
+        staged_send(HERE->client, "c",
+                    (struct staged_record){ TEXT("%c", pair[0]), .value = TEXT("%c", pair[1]) });
+        flotilla_run(HERE->f, 2000);
+    }
+    EVENTUALLY(strcmp(values_of("c"), "bde") == 0);
+    restart_broker(NULL);
+    RUN("topic config q --set retention.bytes=-1");
+    expect_values("q", "_bde");
+}
+
+/* F4. The operator owns both subscriptions, and stays a super user only at the controller. */
+TEST(a_denied_owner_delays_only_its_subscription_and_loses_nothing)
+{
+    begin_with((struct flotilla_opts){
+        .controller_sets = { "authorization=enforce", "super_users=User:ANONYMOUS" },
+        .broker_sets = { "authorization=enforce", "super_users=User:ANONYMOUS",
+                         "offsets.topic.num.partitions=1" } });
+    sqs_do(HERE, "CreateQueue", "other");
+    RUN("queue subscribe q t");
+    RUN("queue subscribe other t");
+    RUN("acl add User:ANONYMOUS --operation all --topic * --group * --cluster");
+    restart_broker((const char *[]){ "super_users=User:admin", NULL });
+    fill_queue("q");
+    publish("t", "a"); /* its intent is open before the denial */
+    flotilla_run(HERE->f, FORWARD_MS);
+    RUN("acl add User:ANONYMOUS --deny --operation write --topic q");
+    RUN("topic config q --set retention.bytes=-1");
+    publish("t", "b");
+    expect_values("other", "ab");
+    if (strcmp(values_of("q"), "_") != 0) fail_msg("F4: the queue has %s", values_of("q"));
+    EVENTUALLY(status_says("acl paths"));
+    RUN("acl delete User:ANONYMOUS --deny --operation write --topic q --yes");
+    expect_values("q", "_ab");
+}
+
+TEST_FIXTURE(NULL, tear_down)
