@@ -8,6 +8,9 @@
  * 3. After a warm-up, the program prints "counting", and counts deletions until SIGTERM arrives or
  *    --seconds have passed. It then prints one line of JSON.
  *
+ * With --topic, the senders publish to an SNS topic or a fan-out exchange, and the workers take the
+ * queues of --queue in turn. A message then counts once it is deleted from all of them.
+ *
  * A message begins with the time of its sending, from which the latency until its receipt follows.
  * Any error exits with 2. */
 #include <arpa/inet.h>
@@ -52,7 +55,8 @@ struct protocol {
 
 struct load {
     const struct protocol *protocol;
-    const char *queue, *topic_id, *key_id, *secret;
+    const char *queue, *topic, *topic_id, *key_id, *secret;
+    int64_t queues_n;
     int64_t senders, workers, batch, pause_ms, seconds, groups;
     _Atomic int64_t sent, deleted;
     atomic_size_t latencies_n;
@@ -64,6 +68,7 @@ struct client {
     struct load *load;
     int number, port, fd;
     bool is_worker;
+    char *queue;
     char message[MESSAGE_BYTES + 1];
     char *in, *out; /* of BUFFER_BYTES */
     size_t out_bytes;
@@ -133,13 +138,25 @@ __attribute__((format(printf, 2, 3))) static void sqs_add(struct client *c, cons
 static void sqs_begin(struct client *c)
 {
     c->out_bytes = 0;
-    sqs_add(c, "{\"QueueUrl\":\"%s\",", c->load->queue);
+    sqs_add(c, "{\"QueueUrl\":\"%s\",", c->queue);
 }
 
 #define REGION "us-east-1"
-#define SCOPE "/" REGION "/sqs/aws4_request"
+#define SCOPE "/" REGION "/%s/aws4_request"
 #define CONTENT_TYPE "application/x-amz-json-1.0"
 #define SIGNED_HEADERS "content-type;host;x-amz-date;x-amz-target;x-amzn-query-mode"
+#define SNS_CONTENT_TYPE "application/x-www-form-urlencoded"
+#define SNS_SIGNED_HEADERS "content-type;host;x-amz-date"
+
+static bool is_publisher(const struct client *c)
+{
+    return !c->is_worker && c->load->topic[0] != '\0';
+}
+
+static const char *service_of(const struct client *c)
+{
+    return is_publisher(c) ? "sns" : "sqs";
+}
 
 static void sqs_open(struct client *c)
 {
@@ -173,7 +190,7 @@ static void sqs_hmac(struct client *c, const char *text, uint8_t out[32])
 static void sqs_set_time(struct client *c, time_t now_s)
 {
     char date[sizeof "20130524"], secret[4 + AWS_KEY_SIZE];
-    const char *const steps[] = { date, REGION, "sqs", "aws4_request" };
+    const char *const steps[] = { date, REGION, service_of(c), "aws4_request" };
     uint8_t key[32];
     if (now_s == c->signed_s) return;
     c->signed_s = now_s;
@@ -193,12 +210,19 @@ static void sqs_sign(struct client *c, const char *action, char out[SIGV4_HASH_T
     uint8_t signature[32];
     sqs_set_time(c, time(NULL));
     sqs_hash(c, c->out, hash);
-    snprintf(text, sizeof text,
-             "POST\n/\n\ncontent-type:" CONTENT_TYPE "\nhost:" LOOPBACK ":%d\nx-amz-date:%s\n"
-             "x-amz-target:AmazonSQS.%s\nx-amzn-query-mode:true\n\n" SIGNED_HEADERS "\n%s",
-             c->port, c->time, action, hash);
+    if (is_publisher(c))
+        snprintf(text, sizeof text,
+                 "POST\n/\n\ncontent-type:" SNS_CONTENT_TYPE "\nhost:" LOOPBACK
+                 ":%d\nx-amz-date:%s\n\n" SNS_SIGNED_HEADERS "\n%s",
+                 c->port, c->time, hash);
+    else
+        snprintf(text, sizeof text,
+                 "POST\n/\n\ncontent-type:" CONTENT_TYPE "\nhost:" LOOPBACK ":%d\nx-amz-date:%s\n"
+                 "x-amz-target:AmazonSQS.%s\nx-amzn-query-mode:true\n\n" SIGNED_HEADERS "\n%s",
+                 c->port, c->time, action, hash);
     sqs_hash(c, text, hash);
-    snprintf(text, sizeof text, "AWS4-HMAC-SHA256\n%s\n%.8s" SCOPE "\n%s", c->time, c->time, hash);
+    snprintf(text, sizeof text, "AWS4-HMAC-SHA256\n%s\n%.8s" SCOPE "\n%s", c->time, c->time,
+             service_of(c), hash);
     sqs_hmac(c, text, signature);
     hex_encode(slice_of(signature, SIGV4_HASH_TEXT_SIZE / 2), out);
 }
@@ -206,14 +230,19 @@ static void sqs_sign(struct client *c, const char *action, char out[SIGV4_HASH_T
 /* Returns the response's body. */
 static const char *sqs_call(struct client *c, const char *action)
 {
-    char head[1024], signature[SIGV4_HASH_TEXT_SIZE];
+    char head[1024], kind[160] = "Content-Type: " SNS_CONTENT_TYPE, signature[SIGV4_HASH_TEXT_SIZE];
+    if (!is_publisher(c))
+        snprintf(kind, sizeof kind,
+                 "X-Amz-Target: AmazonSQS.%s\r\nContent-Type: " CONTENT_TYPE
+                 "\r\nx-amzn-query-mode: true",
+                 action);
     sqs_sign(c, action, signature);
     snprintf(head, sizeof head,
-             "POST / HTTP/1.1\r\nHost: " LOOPBACK ":%d\r\nX-Amz-Target: AmazonSQS.%s\r\n"
-             "Content-Type: " CONTENT_TYPE "\r\nx-amzn-query-mode: true\r\nX-Amz-Date: %s\r\n"
+             "POST / HTTP/1.1\r\nHost: " LOOPBACK ":%d\r\n%s\r\nX-Amz-Date: %s\r\n"
              "Authorization: AWS4-HMAC-SHA256 Credential=%s/%.8s" SCOPE
-             ", SignedHeaders=" SIGNED_HEADERS ", Signature=%s\r\nContent-Length: %zu\r\n\r\n",
-             c->port, action, c->time, c->load->key_id, c->time, signature, c->out_bytes);
+             ", SignedHeaders=%s, Signature=%s\r\nContent-Length: %zu\r\n\r\n",
+             c->port, kind, c->time, c->load->key_id, c->time, service_of(c),
+             is_publisher(c) ? SNS_SIGNED_HEADERS : SIGNED_HEADERS, signature, c->out_bytes);
     socket_write(c, slice_of_text(head), slice_of(c->out, c->out_bytes));
     size_t n = socket_read(c, 0);
     while (strstr(c->in, "\r\n\r\n") == NULL) n = socket_read(c, n);
@@ -250,8 +279,27 @@ static void sqs_call_for_each(struct client *c, const char *action, const char *
     sqs_call(c, name);
 }
 
+/* Neither the ARN nor a message has a character that a form must escape. */
+static void sns_publish(struct client *c)
+{
+#define ENTRY "&PublishBatchRequestEntries.member.%d."
+#define ATTRIBUTE ENTRY "MessageAttributes.entry.1."
+    c->out_bytes = 0;
+    sqs_add(c, "Action=PublishBatch&Version=2010-03-31&TopicArn=%s", c->load->topic);
+    for (int i = 1; i <= c->load->batch; i++)
+        sqs_add(c,
+                ENTRY "Id=%d" ENTRY "Message=%s" ATTRIBUTE "Name=kind" ATTRIBUTE
+                      "Value.DataType=String" ATTRIBUTE "Value.StringValue=kind-0",
+                i, i, i, c->message, i, i, i);
+    sqs_call(c, "PublishBatch");
+}
+
 static void sqs_send(struct client *c)
 {
+    if (is_publisher(c)) {
+        sns_publish(c);
+        return;
+    }
     const char *bodies[BATCH_MAX];
     for (size_t i = 0; i < BATCH_MAX; i++) bodies[i] = c->message;
     sqs_call_for_each(c, "SendMessage", "MessageBody", bodies, (size_t)c->load->batch);
@@ -398,7 +446,8 @@ static void rabbit_check(amqp_rpc_reply_t reply, const char *step)
 
 static void rabbit_open(struct client *c)
 {
-    amqp_bytes_t queue = amqp_cstring_bytes(c->load->queue);
+    amqp_bytes_t queue = amqp_cstring_bytes(c->queue),
+                 exchange = amqp_cstring_bytes(c->load->topic);
     amqp_table_entry_t type = { amqp_cstring_bytes("x-queue-type"),
                                 { .kind = AMQP_FIELD_KIND_UTF8,
                                   .value.bytes = amqp_cstring_bytes("quorum") } };
@@ -413,6 +462,12 @@ static void rabbit_open(struct client *c)
     amqp_simple_rpc_decoded(c->amqp, CHANNEL, AMQP_QUEUE_DECLARE_METHOD,
                             AMQP_QUEUE_DECLARE_OK_METHOD, &declaration);
     rabbit_check(amqp_get_rpc_reply(c->amqp), "declaring the queue");
+    if (exchange.len > 0) {
+        amqp_exchange_declare(c->amqp, CHANNEL, exchange, amqp_cstring_bytes("fanout"), 0, 1, 0, 0,
+                              amqp_empty_table);
+        amqp_queue_bind(c->amqp, CHANNEL, queue, exchange, amqp_empty_bytes, amqp_empty_table);
+        rabbit_check(amqp_get_rpc_reply(c->amqp), "binding the queue");
+    }
     if (c->is_worker) {
         amqp_basic_qos(c->amqp, CHANNEL, 0, (uint16_t)c->load->batch, 0);
         amqp_basic_consume(c->amqp, CHANNEL, queue, amqp_empty_bytes, 0, 0, 0, amqp_empty_table);
@@ -435,8 +490,8 @@ static void rabbit_send(struct client *c)
                                                  .delivery_mode = AMQP_DELIVERY_PERSISTENT };
     rabbit_cork(c, true);
     for (int64_t i = 0; i < c->load->batch; i++, c->published++)
-        if (amqp_basic_publish(c->amqp, CHANNEL, amqp_empty_bytes,
-                               amqp_cstring_bytes(c->load->queue), 0, 0, &properties,
+        if (amqp_basic_publish(c->amqp, CHANNEL, amqp_cstring_bytes(c->load->topic),
+                               amqp_cstring_bytes(c->queue), 0, 0, &properties,
                                amqp_cstring_bytes(c->message)) != AMQP_STATUS_OK)
             die("AMQP: publishing failed");
     rabbit_cork(c, false);
@@ -479,7 +534,7 @@ static const struct protocol protocols[] = {
 static void send_next(struct client *c)
 {
     struct load *load = c->load;
-    while (load->sent - load->deleted >= BACKLOG_MAX) sleep_ms(5);
+    while (load->sent - load->deleted / load->queues_n >= BACKLOG_MAX) sleep_ms(5);
     if (load->pause_ms > 0) sleep_ms(load->pause_ms);
     int n = snprintf(c->message, MESSAGE_BYTES, "%" PRIu64, now_us());
     memset(c->message + n, 'x', MESSAGE_BYTES - (size_t)n);
@@ -504,7 +559,7 @@ static void start_clients(struct load *load, const char *ports)
     sigset_t all, before;
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
-    const char *next = ports;
+    const char *next = ports, *queue = load->queue;
     for (int i = 0; i < load->workers + load->senders; i++) {
         struct client *c = allocate_zeroed(1, sizeof *c);
         char *end;
@@ -515,6 +570,9 @@ static void start_clients(struct load *load, const char *ports)
                               .is_worker = i < load->workers,
                               .in = allocate_zeroed(1, BUFFER_BYTES),
                               .out = allocate_zeroed(1, BUFFER_BYTES) };
+        const char *queue_end = strchrnul(queue, ',');
+        c->queue = strndup(queue, (size_t)(queue_end - queue));
+        queue = *queue_end == ',' ? queue_end + 1 : load->queue;
         next = *end == ',' ? end + 1 : ports;
         load->protocol->open(c);
         if (pthread_create(&thread, NULL, client_run, c) != 0) die("cannot start a thread");
@@ -534,7 +592,7 @@ static void measure(struct load *load)
     printf("counting\n");
     while (!end_is_asked && now_us() - began_us < (uint64_t)load->seconds * 1000000) sleep_ms(100);
     load->is_counting = false;
-    int64_t deleted = load->deleted - before;
+    int64_t deleted = (load->deleted - before) / load->queues_n;
     double seconds = (double)(now_us() - began_us) / 1e6;
     size_t latencies_n = load->latencies_n;
     printf("{\"seconds\": %.3f, \"cpu_s\": %.3f", seconds, cpu_seconds() - cpu_before_s);
@@ -548,7 +606,8 @@ static void measure(struct load *load)
 
 int main(int argc, char **argv)
 {
-    static struct load load = { .topic_id = "",
+    static struct load load = { .topic = "",
+                                .topic_id = "",
                                 .key_id = "",
                                 .secret = "",
                                 .senders = 16,
@@ -561,6 +620,8 @@ int main(int argc, char **argv)
         { "ports", .text = &ports, .meaning = "on this machine, separated by commas" },
         { "queue", .text = &load.queue,
           .meaning = "its URL, or its name, which a share group has too" },
+        { "topic", .text = &load.topic,
+          .meaning = "an SNS topic's ARN, or an exchange; --queue then lists its queues" },
         { "topic-id", .text = &load.topic_id, .meaning = "for a share group" },
         { "key-id", .text = &load.key_id, .meaning = "of the access key that signs SQS requests" },
         { "secret", .text = &load.secret, .meaning = "of that key" },
@@ -580,6 +641,8 @@ int main(int argc, char **argv)
     if (load.protocol == NULL || ports == NULL || load.queue == NULL || load.workers < 1 ||
         load.batch < 1 || load.batch > BATCH_MAX)
         options_help(argv[0], specs, sizeof specs / sizeof *specs);
+    load.queues_n = 1;
+    for (const char *at = load.queue; *at != '\0'; at++) load.queues_n += *at == ',';
     setvbuf(stdout, NULL, _IOLBF, 0);
     end_on_signals();
     load.latencies_us = allocate_zeroed(LATENCIES_MAX, sizeof(uint32_t));

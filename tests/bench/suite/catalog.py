@@ -59,6 +59,7 @@ OTHERS: tuple[type[Workload], ...] = (
     outages.Startup, partitions.Lifecycle, quotas.Quotas, console.Console, *dimensions.ALL,
     groups.FirstGroup, groups.GroupFailover, groups.Heartbeats, groups.Commits, groups.Offsets,
     simulated.LargeCluster, simulated.StandIns, schema_registry.SchemaRegistry, validation.Validation,
-    jobs.Jobs, jobs.Polls, fifo.Fifo, fifo.FifoFailover, *limited_disks.ALL, fifo.LimitedFifo, Interfaces,
+    jobs.Jobs, jobs.Polls, jobs.Subscriptions, fifo.Fifo, fifo.FifoFailover,
+    *limited_disks.ALL, fifo.LimitedFifo, Interfaces,
 )
 WORKLOADS = {kind.name: kind for kind in (*OTHERS, *COMPARED)}

@@ -1,6 +1,7 @@
 """Workloads that send, receive and delete the messages of a queue, over HTTP and beside RabbitMQ."""
 
 import base64
+import json
 import time
 from argparse import Namespace
 from collections.abc import Callable, Sequence
@@ -96,6 +97,56 @@ class Jobs(QueueLoad):
             figures |= prefixed(f"sqs_{batch}", first) | prefixed(f"share_{batch}", second)
         if is_rabbit and self.system.cluster.replicas_of_quorum_queues() != 3 * self.queues:
             raise ClusterError("a queue of RabbitMQ does not have three replicas")
+        return figures
+
+
+class Subscriptions(QueueLoad):
+    """16 publishers send batches of ten messages of 1 KiB to a topic, and 18 workers empty its queues."""
+
+    name = "subscriptions"
+    runs_on = (systems.FLOTILLA, systems.RABBITMQ)
+    metrics = (
+        Metric("three_records_per_s", "Three queues: messages/s", higher_is_better=True),
+        Metric("three_cpu_s_per_million", "Three queues: the servers' CPU per message, µs"),
+        Metric("one_records_per_s", "One filtered subscription: messages/s", higher_is_better=True),
+        Metric("many_records_per_s", "150 filtered subscriptions, of which one matches: messages/s",
+               higher_is_better=True),
+        Metric("ratio", "The rate with 150 subscriptions, as a multiple of that with one", higher_is_better=True),
+        Metric("wake_p50_ms", "From publishing until a waiting worker has the message p50, ms"),
+    )
+    FILTERED, WORKERS = 150, 18
+
+    def exchange(self, queues_n: int) -> dict[str, str]:
+        names = [self.new_name() for _ in range(queues_n)]
+        ports = ",".join(map(str, self.system.cluster.ports))
+        return {"protocol": "amqp", "ports": ports, "queue": ",".join(names), "topic": names[0]}
+
+    def sns_topic(self, filters: Sequence[str], read_n: int) -> dict[str, str]:
+        """Subscribes a new queue for each filter. The workers get the first `read_n` of them."""
+        name, cluster = self.new_name(), self.system.cluster
+        cluster.flotilla("topic", "create", f"{name}.sns", "--partitions", 1, "--wait",
+                         "--config", "flotilla.queue.sns.created.ms=1")
+        subscribers = [self.sqs_queue() for _ in filters]
+        for queue, policy in zip(subscribers, filters, strict=True):
+            cluster.flotilla("queue", "subscribe", queue["queue"].rsplit("/")[-1], f"{name}.sns", "--filter", policy)
+        return {**subscribers[0], "queue": ",".join(queue["queue"] for queue in subscribers[:read_n]),
+                "topic": f"arn:aws:sns:us-east-1:000000000000:{name}"}
+
+    def filtered(self, subscriptions: int) -> Figures:
+        filters = [json.dumps({"kind": [f"kind-{number}"]}) for number in range(subscriptions)]
+        return self.load(self.sns_topic(filters, 1), batch=10, workers=self.WORKERS)
+
+    def sample(self) -> Figures:
+        is_rabbit = self.system.name == systems.RABBITMQ
+
+        def three_queues() -> dict[str, str]:
+            return self.exchange(3) if is_rabbit else self.sns_topic(["{}"] * 3, 3)
+
+        figures = prefixed("wake", self.load(three_queues(), senders=1, pause_ms=20, workers=self.WORKERS))
+        figures |= prefixed("three", self.load(three_queues(), batch=10, workers=self.WORKERS))
+        if not is_rabbit:
+            figures |= prefixed("one", self.filtered(1)) | prefixed("many", self.filtered(self.sized(self.FILTERED)))
+            figures["ratio"] = figures["many_records_per_s"] / figures["one_records_per_s"]
         return figures
 
 
