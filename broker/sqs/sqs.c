@@ -5,14 +5,14 @@
 #include <stdio.h>
 #include <strings.h>
 
+#include "broker/sqs/sns.h"
 #include "broker/sqs/sqs_form.h"
 #include "broker/sqs/sqs_printer.h"
 #include "broker/sqs/sqs_request.h"
 #include "broker/sqs/sqs_text.h"
 #include "common/base/assert.h"
 
-#define SNS_VERSION "2010-03-31"
-#define NO_POLICIES "access policies. Grant access with `flotilla acl add`"
+#define NO_POLICIES "granting access through policies. Use `flotilla acl add`"
 
 /* clang-format off */
 static const struct operation {
@@ -63,6 +63,25 @@ static bool is_query_protocol(const struct exchange *x)
     return action != NULL && memchr(body.at, '{', (size_t)(action - body.at)) == NULL;
 }
 
+static bool has_parameter(struct slice form, const char *parameter)
+{
+    size_t n = strlen(parameter);
+    const uint8_t *at = form.n > 0 ? memmem(form.at, form.n, parameter, n) : NULL;
+    return at != NULL && (at == form.at || at[-1] == '&' || at[-1] == '?');
+}
+
+/* SDKs sign for their service. An unsigned form names the version of its API. */
+static enum sqs_service service_of(const struct exchange *x)
+{
+    static const char version[] = "Version=2010-03-31";
+    const char *signature = exchange_header(x, "Authorization");
+    if (signature != NULL && strstr(signature, "/sns/aws4_request") != NULL) return SERVICE_SNS;
+    return is_query_protocol(x) && (has_parameter(x->request.body, version) ||
+                                    has_parameter(slice_of_text(x->request.target), version))
+               ? SERVICE_SNS
+               : SERVICE_SQS;
+}
+
 /* Applications index the SDK's RequestId without a check. */
 static const char *request_id(const struct exchange *x, char out[EXCHANGE_HEADER_VALUE_SIZE])
 {
@@ -80,7 +99,7 @@ static void respond_json(struct exchange *x, int status, const json_t *body)
     exchange_add_header(x, "x-amzn-RequestId", request_id(x, id));
 }
 
-static void respond_xml(struct exchange *x, int status, const char *root, json_t *take_body)
+static void respond_xml(struct exchange *x, enum sqs_service service, int status, const char *root, json_t *take_body)
 {
     char id[EXCHANGE_HEADER_VALUE_SIZE];
     size_t size_bytes;
@@ -89,7 +108,7 @@ static void respond_xml(struct exchange *x, int status, const char *root, json_t
         json_object_set_new(take_body, "ResponseMetadata", identified);
     else
         json_object_update_new(take_body, identified);
-    char *text = sqs_print_xml(root, status == 200 ? x->operation : "", take_body, &size_bytes);
+    char *text = service == SERVICE_SNS ? sns_print_xml(root, take_body, &size_bytes) : sqs_print_xml(root, status == 200 ? x->operation : "", take_body, &size_bytes);
     json_decref(take_body);
     exchange_respond(x, status, "text/xml; charset=utf-8", text, size_bytes);
     exchange_add_header(x, "x-amzn-RequestId", id);
@@ -98,41 +117,34 @@ static void respond_xml(struct exchange *x, int status, const char *root, json_t
 static void respond_xml_result(struct sqs_request *r)
 {
     const char *operation = r->exchange->operation;
-    respond_xml(r->exchange, 200, arena_printf(&r->arena, "%sResponse", operation),
+    respond_xml(r->exchange, r->service, 200, arena_printf(&r->arena, "%sResponse", operation),
                 json_pack("{s+:O}", operation, "Result", r->out));
 }
 
-static void respond_error(struct exchange *x, const struct sqs_error *e)
+static void respond_error(struct exchange *x, enum sqs_service service, const struct sqs_error *e)
 {
-    const struct sqs_error_type *type = sqs_error_type(e->code);
+    struct sqs_error_type type = sqs_error_type(e->code, service);
     const char *fault = sqs_error_is_senders(e) ? "Sender" : "Receiver";
-    exchange_note_error(x, type->http_status, type->shape, e->message.text);
-    if (is_query_protocol(x)) {
+    exchange_note_error(x, type.http_status, type.shape, e->message.text);
+    if (service == SERVICE_SNS || is_query_protocol(x)) {
         /* Amazon's text differs between its protocols, and old applications compare it. */
         json_t *message =
-            e->code == SQS_NO_QUEUE
+            e->code == SQS_NO_QUEUE && service == SERVICE_SQS
                 ? json_string("The specified queue does not exist for this wsdl version.")
                 : sqs_error_message(e);
-        respond_xml(x, type->http_status, "ErrorResponse",
-                    json_pack("{s:{s:s,s:s,s:o,s:s}}", "Error", "Type", fault, "Code",
-                              type->query_code, "Message", message, "Detail", ""));
+        respond_xml(x, service, type.http_status, "ErrorResponse",
+                    json_pack("{s:{s:s,s:s,s:o,s:s*}}", "Error", "Type", fault, "Code",
+                              type.query_code, "Message", message, "Detail", service == SERVICE_SQS ? "" : NULL));
         return;
     }
     char query_error[EXCHANGE_HEADER_VALUE_SIZE];
     json_t *body =
-        json_pack("{s:s+,s:o,s:s*}", "__type", "com.amazonaws.sqs#", type->shape, "message",
+        json_pack("{s:s+,s:o,s:s*}", "__type", "com.amazonaws.sqs#", type.shape, "message",
                   sqs_error_message(e), "cause", x->request.principal != NULL ? e->cause : NULL);
-    respond_json(x, type->http_status, body);
+    respond_json(x, type.http_status, body);
     json_decref(body);
-    snprintf(query_error, sizeof query_error, "%s;%s", type->query_code, fault);
+    snprintf(query_error, sizeof query_error, "%s;%s", type.query_code, fault);
     exchange_add_header(x, "x-amzn-query-error", query_error);
-}
-
-static bool fail_sns(struct sqs_error *e)
-{
-    return sqs_fail(e, SQS_UNSUPPORTED,
-                    "Flotilla serves SQS, but not SNS. To give a message to several applications, "
-                    "write it to a topic that each reads with its own group.");
 }
 
 static enum sqs_code code_of_rejection(enum exchange_rejection why)
@@ -153,12 +165,8 @@ static enum sqs_code code_of_rejection(enum exchange_rejection why)
 static void reject(struct exchange *x, enum exchange_rejection why, const char *message)
 {
     struct sqs_error e;
-    const char *signature = exchange_header(x, "Authorization");
-    if (signature != NULL && strstr(signature, "/sns/aws4_request") != NULL)
-        fail_sns(&e);
-    else
-        sqs_fail(&e, code_of_rejection(why), "%s", message);
-    respond_error(x, &e);
+    sqs_fail(&e, code_of_rejection(why), "%s", message);
+    respond_error(x, service_of(x), &e);
 }
 
 /* ---- requests ---- */
@@ -234,10 +242,10 @@ static bool dispatch_query(struct sqs_request *r)
     struct slice query = slice_of_text(q->target + path.n);
     sqs_text_strip_prefix(&query, "?");
     if (!check_query_method(r)) return false;
-    r->in = sqs_form_parse(query, q->body, &r->arena, &r->error);
+    r->in = r->service == SERVICE_SNS ? sns_form_parse(query, q->body, &r->arena, &r->error)
+                                      : sqs_form_parse(query, q->body, &r->arena, &r->error);
     if (r->in == NULL) return false;
-    if (slice_equal_text(sqs_json_slice(json_object_get(r->in, "Version")), SNS_VERSION))
-        return fail_sns(&r->error);
+    if (r->service == SERVICE_SNS) return sns_dispatch(r);
     struct slice action = sqs_json_slice(json_object_get(r->in, "Action"));
     const struct operation *operation = find_operation(action);
     if (operation == NULL)
@@ -254,13 +262,13 @@ static bool dispatch_query(struct sqs_request *r)
 static void serve(struct exchange *x)
 {
     struct slice target = slice_of_text(exchange_header(x, "X-Amz-Target"));
-    bool is_query = is_query_protocol(x);
-    struct sqs_request r = { .exchange = x, .out = json_object() };
+    struct sqs_request r = { .exchange = x, .service = service_of(x), .out = json_object() };
+    bool is_query = r.service == SERVICE_SNS || is_query_protocol(x);
     arena_init(&r.arena, SIZE_MAX);
     bool has_succeeded = is_query ? dispatch_query(&r) : dispatch_json(&r, target);
     ASSERT(has_succeeded == (r.error.code == SQS_OK));
     if (!has_succeeded)
-        respond_error(x, &r.error);
+        respond_error(x, r.service, &r.error);
     else if (is_query)
         respond_xml_result(&r);
     else

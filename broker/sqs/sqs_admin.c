@@ -6,10 +6,12 @@
 #include "broker/metadata/cluster_changes.h"
 #include "broker/sqs/sqs_text.h"
 #include "common/config/sqs_queue.h"
+#include "common/config/subscriptions.h"
+#include "proto/feed_request.h"
 #include "proto/gen/describe_share_group_offsets.h"
 #include "proto/queue_cause.h"
 
-enum { METADATA_POLL_MS = 10, METADATA_POLLS_MAX = 200 };
+enum { METADATA_POLL_MS = 10, METADATA_POLLS_MAX = SQS_METADATA_WAIT_MS / METADATA_POLL_MS };
 
 bool sqs_admin_check_redrive(struct sqs_request *r, const struct sqs_redrive *redrive)
 {
@@ -282,6 +284,15 @@ static bool shows_deletion(const struct sqs_queue *q, const void *deleted_id)
     return uuid_is_zero(q->topic_id) || !uuid_equal(q->topic_id, *(const struct uuid *)deleted_id);
 }
 
+bool sqs_admin_delete_topics(struct sqs_request *r)
+{
+    struct uuid deleted_id = r->queue.topic_id;
+    if (!sqs_call_run_unchecked(r, plan_topics_removal, NULL) || !sqs_call_check_all(r))
+        return false;
+    sqs_admin_await(r, shows_deletion, &deleted_id);
+    return true;
+}
+
 /* If this fails, the coordinator's next sweep deletes the group. Its state went with the topic. */
 static bool plan_group_removal(struct sqs_request *r, void *arg)
 {
@@ -289,15 +300,34 @@ static bool plan_group_removal(struct sqs_request *r, void *arg)
     return true;
 }
 
+struct feeds {
+    const char *queue;
+    struct slice topics;
+};
+
+static bool plan_feeds_closing(struct sqs_request *r, void *arg)
+{
+    struct feeds *f = arg;
+    for (struct slice topic; subscriptions_next_topic(&f->topics, &topic);)
+        sqs_call_feed(r, f->queue, topic, FEED_OFFSET_CLOSE);
+    return true;
+}
+
+void sqs_admin_close_feeds(struct sqs_request *r, const char *queue, const char *topics)
+{
+    if (topics == NULL) return;
+    sqs_call_run_repeating(r, plan_feeds_closing, &(struct feeds){ queue, slice_of_text(topics) });
+    r->error.code = SQS_OK;
+}
+
 bool sqs_delete_queue(struct sqs_request *r)
 {
     if (!sqs_call_run_unchecked(r, plan_group_settings_removal, NULL) || !sqs_call_check_all(r) ||
         !sqs_call_run_unchecked(r, plan_group_description, NULL))
         return false;
-    struct uuid deleted_id = r->queue.topic_id;
-    bool deletes_group = has_state_only_in(r->calls, deleted_id);
-    if (!sqs_call_run_unchecked(r, plan_topics_removal, NULL) || !sqs_call_check_all(r))
-        return false;
-    sqs_admin_await(r, shows_deletion, &deleted_id);
+    const char *subscriptions = r->queue.subscriptions;
+    bool deletes_group = has_state_only_in(r->calls, r->queue.topic_id);
+    if (!sqs_admin_delete_topics(r)) return false;
+    sqs_admin_close_feeds(r, r->name, subscriptions);
     return !deletes_group || sqs_call_run_unchecked(r, plan_group_removal, NULL);
 }

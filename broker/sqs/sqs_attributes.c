@@ -5,6 +5,7 @@
 
 #include "broker/sqs/sqs_json.h"
 #include "broker/sqs/sqs_limits.h"
+#include "broker/sqs/sqs_policy.h"
 #include "broker/sqs/sqs_text.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
@@ -42,7 +43,7 @@ static const struct flag {
     [SQS_HAS_GROUP_LIMIT] = { "FifoThroughputLimit", SQS_SETTING_THROUGHPUT_LIMIT, SQS_LIMIT_PER_QUEUE, SQS_LIMIT_PER_GROUP },
 };
 
-#define NO_POLICIES "access policies", "Grant access with `flotilla acl add`"
+#define NO_POLICIES "policies that restrict access", "Grant access with `flotilla acl add`"
 #define NO_ENCRYPTION "server-side encryption", "Encrypt the brokers' disks instead"
 
 /* Tools send the values that turn a feature off, so those are accepted, like an empty one. */
@@ -51,7 +52,6 @@ static const struct unsupported {
 } unsupported[] = {
     { "KmsDataKeyReusePeriodSeconds", "300", NO_ENCRYPTION },
     { "KmsMasterKeyId", "", NO_ENCRYPTION },
-    { "Policy", "", NO_POLICIES },
     { "RedriveAllowPolicy", "", NO_POLICIES },
     { "SqsManagedSseEnabled", "false", NO_ENCRYPTION },
 };
@@ -86,7 +86,7 @@ bool sqs_attributes_is_topic_setting(struct slice name)
 bool sqs_attributes_is_known(struct slice name)
 {
     return find_number(name) != NULL || find_flag(name) != NULL || find_unsupported(name) != NULL ||
-           slice_equal_text(name, REDRIVE_POLICY);
+           slice_equal_text(name, REDRIVE_POLICY) || slice_equal_text(name, SQS_POLICY);
 }
 
 /* ---- settings ---- */
@@ -232,7 +232,7 @@ static void load_flags(const struct cluster_topic *topic, bool out[SQS_FLAGS])
 {
     /* Until it is a queue, a topic that CreateQueue has begun may lack the role. */
     out[SQS_IS_FIFO] =
-        topic->config.role.deduplicates && topic_name_has_fifo_suffix(slice_of_text(topic->name));
+        topic->config.role.deduplicates && (topic->config.role.kind == TOPIC_SNS || topic_name_has_fifo_suffix(slice_of_text(topic->name)));
     for (enum sqs_flag i = SQS_IS_FIFO + 1; out[SQS_IS_FIFO] && i < SQS_FLAGS; i++)
         out[i] = slice_equal_text(slice_of_text(sqs_topic_setting(topic, flags[i].setting)),
                                   flags[i].on);
@@ -327,6 +327,10 @@ static bool parse_attribute(struct slice name, struct slice text, struct sqs_att
         out->has_redrive = true;
         return parse_redrive(text, &out->redrive, e);
     }
+    if (slice_equal_text(name, SQS_POLICY)) {
+        out->has_policy = true;
+        return sqs_policy_parse(text, SERVICE_SQS, &out->policy, e);
+    }
     if (find_flag(name) != NULL) return parse_flag(find_flag(name), text, out, e);
     const struct unsupported *u = find_unsupported(name);
     if (u != NULL)
@@ -380,6 +384,7 @@ const char *sqs_attributes_difference(const struct sqs_attributes *wanted,
         if (wanted->has_flag[i] && wanted->flags[i] != current->flags[i]) return flags[i].name;
     if (wanted->has_redrive && !sqs_redrive_equal(&wanted->redrive, &current->redrive))
         return REDRIVE_POLICY;
+    if (wanted->has_policy && !sqs_json_texts_equal(wanted->policy, current->policy)) return SQS_POLICY;
     return NULL;
 }
 
@@ -429,6 +434,10 @@ void sqs_attributes_store(const struct sqs_attributes *wanted, const struct clus
     if (topic == NULL && !wanted->has_number[SQS_RETENTION_MS])
         sqs_settings_add(out, TOPIC_QUEUE_RETENTION, "true");
     store_flags(wanted, topic, out);
+    /* Tools send an empty policy, which must not name a setting that an older controller lacks. */
+    bool has_policy = topic != NULL && sqs_topic_setting(topic, SQS_SETTING_POLICY) != NULL;
+    if (wanted->has_policy && (wanted->policy != NULL || has_policy))
+        sqs_settings_add(out, SQS_SETTING_POLICY, wanted->policy);
 }
 
 void sqs_attributes_print(const struct sqs_attributes *x, const char *arn_prefix, json_t *out)
@@ -438,6 +447,7 @@ void sqs_attributes_print(const struct sqs_attributes *x, const char *arn_prefix
     for (enum sqs_flag i = 0; x->flags[SQS_IS_FIFO] && i < SQS_FLAGS; i++)
         sqs_json_set_text(out, flags[i].name, slice_of_text(flag_text(i, x->flags[i])));
     sqs_json_set_text(out, "SqsManagedSseEnabled", slice_of_text("false"));
+    sqs_json_set_text(out, SQS_POLICY, slice_of_text(x->policy));
     if (x->redrive.max_receives == 0) return;
     json_object_set_new(
         out, REDRIVE_POLICY,

@@ -36,8 +36,9 @@ struct sqs_attributes {
     int64_t numbers[SQS_NUMBERS];
     bool flags[SQS_FLAGS];
     struct sqs_redrive redrive;
+    const char *policy; /* NULL: none. sqs_attributes_load leaves it to its caller, who copies it. */
     /* Those that a request names. */
-    bool has_number[SQS_NUMBERS], has_flag[SQS_FLAGS], has_redrive;
+    bool has_number[SQS_NUMBERS], has_flag[SQS_FLAGS], has_redrive, has_policy;
     bool removes_period; /* its MessageRetentionPeriod is empty */
     /* Of a request's policy, or NULL; see sqs_admin_parse_attributes. */
     const char *arn_prefix;

@@ -2,17 +2,45 @@
 
 #include "broker/sqs/sqs_text.h"
 
-static bool add_entry(struct sqs_batch *batch, const json_t *in, struct sqs_error *e)
+/* The two services word these errors differently. */
+
+static bool fail_id(struct sqs_request *r, struct slice id)
+{
+    if (r->service == SERVICE_SNS)
+        return sqs_fail(&r->error, SQS_INVALID_BATCH_ID,
+                        "The Id of a batch entry in the batch request %s: %.*s",
+                        id.n > SQS_NAME_MAX ? "is too long" : "contains an impermissible character",
+                        SQS_QUOTE(id));
+    return sqs_fail(&r->error, SQS_INVALID_BATCH_ID,
+                    "A batch entry id can only contain alphanumeric characters, hyphens and "
+                    "underscores. It can be at most 80 letters long.");
+}
+
+static bool fail_repeated_id(struct sqs_request *r, struct slice id)
+{
+    if (r->service == SERVICE_SNS)
+        return sqs_fail(&r->error, SQS_BATCH_IDS_NOT_DISTINCT,
+                        "Two or more batch entries in the request have the same Id.");
+    return sqs_fail(&r->error, SQS_BATCH_IDS_NOT_DISTINCT, "Id %.*s repeated.", SQS_QUOTE(id));
+}
+
+static bool fail_count(struct sqs_request *r, size_t n)
+{
+    if (r->service == SERVICE_SNS)
+        return sqs_fail(&r->error, SQS_TOO_MANY_ENTRIES,
+                        "The batch request contains more entries than permissible.");
+    return sqs_fail(&r->error, SQS_TOO_MANY_ENTRIES,
+                    "Maximum number of entries per request are %d. You have sent %zu.",
+                    SQS_BATCH_MAX, n);
+}
+
+static bool add_entry(struct sqs_request *r, struct sqs_batch *batch, const json_t *in)
 {
     struct slice id;
-    if (!sqs_json_text(in, "Id", &id, e)) return false;
-    if (!sqs_text_is_name(id))
-        return sqs_fail(e, SQS_INVALID_BATCH_ID,
-                        "A batch entry id can only contain alphanumeric characters, hyphens and "
-                        "underscores. It can be at most 80 letters long.");
+    if (!sqs_json_text(in, "Id", &id, &r->error)) return false;
+    if (!sqs_text_is_name(id)) return fail_id(r, id);
     for (size_t i = 0; i < batch->n; i++)
-        if (slice_equal(batch->entries[i].id, id))
-            return sqs_fail(e, SQS_BATCH_IDS_NOT_DISTINCT, "Id %.*s repeated.", SQS_QUOTE(id));
+        if (slice_equal(batch->entries[i].id, id)) return fail_repeated_id(r, id);
     batch->entries[batch->n++] = (struct sqs_entry){ .in = in, .id = id };
     return true;
 }
@@ -31,12 +59,9 @@ bool sqs_batch_parse(struct sqs_request *r, struct sqs_batch *out)
         return sqs_fail(&r->error, SQS_EMPTY_BATCH,
                         "There should be at least one %sRequestEntry in the request.",
                         r->exchange->operation);
-    if (n > SQS_BATCH_MAX)
-        return sqs_fail(&r->error, SQS_TOO_MANY_ENTRIES,
-                        "Maximum number of entries per request are %d. You have sent %zu.",
-                        SQS_BATCH_MAX, n);
+    if (n > SQS_BATCH_MAX) return fail_count(r, n);
     for (size_t i = 0; i < n; i++)
-        if (!add_entry(out, json_array_get(entries, i), &r->error)) return false;
+        if (!add_entry(r, out, json_array_get(entries, i))) return false;
     return true;
 }
 
@@ -56,11 +81,11 @@ static const struct sqs_error *error_of_request(const struct sqs_request *r,
     return found;
 }
 
-static void print_failure(struct exchange *x, const struct sqs_error *e, json_t *out)
+static void print_failure(struct sqs_request *r, const struct sqs_error *e, json_t *out)
 {
-    const struct sqs_error_type *type = sqs_error_type(e->code);
-    exchange_note_error(x, type->http_status, type->shape, e->message.text);
-    json_object_set_new(out, "Code", json_string(type->query_code));
+    struct sqs_error_type type = sqs_error_type(e->code, r->service);
+    exchange_note_error(r->exchange, type.http_status, type.shape, e->message.text);
+    json_object_set_new(out, "Code", json_string(type.query_code));
     json_object_set_new(out, "Message", sqs_error_message(e));
     json_object_set_new(out, "SenderFault", json_boolean(sqs_error_is_senders(e)));
 }
@@ -85,12 +110,17 @@ bool sqs_batch_respond(struct sqs_request *r, struct sqs_batch *batch,
         json_t *result = json_object();
         sqs_json_set_text(result, "Id", x->id);
         if (x->error.code != SQS_OK)
-            print_failure(r->exchange, &x->error, result);
+            print_failure(r, &x->error, result);
         else if (print != NULL)
             print(arg, i, result);
         json_array_append_new(x->error.code == SQS_OK ? successful : failed, result);
     }
-    sqs_json_set_unless_empty(r->out, "Successful", successful);
-    sqs_json_set_unless_empty(r->out, "Failed", failed);
+    if (r->service == SERVICE_SNS) {
+        json_object_set_new(r->out, "Successful", successful);
+        json_object_set_new(r->out, "Failed", failed);
+    } else {
+        sqs_json_set_unless_empty(r->out, "Successful", successful);
+        sqs_json_set_unless_empty(r->out, "Failed", failed);
+    }
     return true;
 }

@@ -11,6 +11,7 @@
 #include "common/base/assert.h"
 #include "common/config/sqs_queue.h"
 #include "proto/config_resource.h"
+#include "proto/gen/alter_share_group_offsets.h"
 #include "proto/gen/api.h"
 #include "proto/gen/create_topics.h"
 #include "proto/gen/delete_groups.h"
@@ -22,7 +23,7 @@
 #include "proto/gen/redrive.h"
 #include "proto/gen/staged_messages.h"
 
-enum { TIMEOUT_MS = 10000, RETRY_PAUSE_MS = 50, METADATA_LAG_MS = 250 };
+enum { TIMEOUT_MS = 10000, RETRY_PAUSE_MS = 50 };
 
 /* ---- requests ---- */
 
@@ -170,13 +171,13 @@ void sqs_call_delete_topics(struct sqs_request *r)
     if (!uuid_is_zero(r->queue.topic_id)) topics[n++].topic_id = r->queue.topic_id;
     struct delete_topics_request request = { .topics = { topics, .n = n },
                                              .timeout_ms = TIMEOUT_MS };
-    add(r, "delete the queue's topics", API_DELETE_TOPICS, 6, KEEP(r, request));
+    add(r, r->service == SERVICE_SNS ? "delete the topic" : "delete the queue's topics", API_DELETE_TOPICS, 6, KEEP(r, request));
 }
 
 enum operation { OPERATION_SET, OPERATION_DELETE, OPERATION_APPEND, OPERATION_SUBTRACT };
 
 /* `operation` applies to the settings whose value is not null. */
-static void alter(struct sqs_request *r, enum config_resource_type type, const char *name,
+static struct incremental_alter_configs_request *alter(struct sqs_request *r, enum config_resource_type type, const char *name,
                   enum operation operation, const struct sqs_settings *settings)
 {
     struct incremental_alter_configs_config *configs =
@@ -192,8 +193,10 @@ static void alter(struct sqs_request *r, enum config_resource_type type, const c
     };
     struct incremental_alter_configs_request request = { .resources = { KEEP(r, resource),
                                                                         .n = 1 } };
+    struct incremental_alter_configs_request *kept = KEEP(r, request);
     add(r, arena_printf(&r->arena, "change the settings of '%s'", name),
-        API_INCREMENTAL_ALTER_CONFIGS, 1, KEEP(r, request));
+        API_INCREMENTAL_ALTER_CONFIGS, 1, kept);
+    return kept;
 }
 
 void sqs_call_alter_topic(struct sqs_request *r, const struct sqs_settings *settings)
@@ -206,18 +209,44 @@ void sqs_call_alter_group(struct sqs_request *r, const struct sqs_settings *sett
     alter(r, CONFIG_RESOURCE_GROUP, r->queue.group, OPERATION_SET, settings);
 }
 
-void sqs_call_change_tags(struct sqs_request *r, enum topic_list_change change, const char *items)
+static struct incremental_alter_configs_request *change_list(struct sqs_request *r, const char *topic, const char *name, enum topic_list_change change, const char *items)
 {
     struct sqs_settings settings = { .n = 0 };
-    sqs_settings_add(&settings, SQS_SETTING_TAGS, items);
-    alter(r, CONFIG_RESOURCE_TOPIC, r->name,
+    sqs_settings_add(&settings, name, items);
+    return alter(r, CONFIG_RESOURCE_TOPIC, topic,
           change == TOPIC_LIST_APPEND ? OPERATION_APPEND : OPERATION_SUBTRACT, &settings);
+}
+
+void sqs_call_change_tags(struct sqs_request *r, enum topic_list_change change, const char *items)
+{
+    change_list(r, r->name, SQS_SETTING_TAGS, change, items);
+}
+
+void sqs_call_change_subscriptions(struct sqs_request *r, const char *queue,
+                                   enum topic_list_change change, const char *items,
+                                   enum sqs_change_mode mode)
+{
+    change_list(r, queue, TOPIC_QUEUE_SUBSCRIPTIONS, change, items)->validate_only =
+        mode == SQS_CHANGE_TRIAL;
 }
 
 static void to_coordinator(struct sqs_call *call, struct slice group_id)
 {
     call->sent.target = EXCHANGE_COORDINATOR;
     call->sent.group_id = group_id;
+}
+
+void sqs_call_feed(struct sqs_request *r, const char *queue, struct slice topic, int64_t offset)
+{
+    const char *group = arena_printf(&r->arena, "%s" FEED_GROUP_SUFFIX, queue);
+    struct alter_share_group_offsets_partition all = { .start_offset = offset };
+    struct alter_share_group_offsets_topic item = { .name = topic,
+                                                    .partitions = { KEEP(r, all), .n = 1 } };
+    struct alter_share_group_offsets_request request = { .group_id = slice_of_text(group),
+                                                         .topics = { KEEP(r, item), .n = 1 } };
+    const char *action = arena_printf(&r->arena, "change the progress of group '%s'", group);
+    to_coordinator(add(r, action, API_ALTER_SHARE_GROUP_OFFSETS, 0, KEEP(r, request)),
+                   request.group_id);
 }
 
 void sqs_call_describe_group(struct sqs_request *r)
@@ -313,6 +342,15 @@ static void read_group(struct sqs_call *call, const struct describe_share_group_
     if (a->groups.n == 1) set_error(call, a->groups.at->error_code, a->groups.at->error_message);
 }
 
+static void read_feed(struct sqs_call *call, const struct alter_share_group_offsets_response *a)
+{
+    if (a->error_code != KAFKA_NONE)
+        set_error(call, a->error_code, a->error_message);
+    else if (a->topics.n == 1 && a->topics.at->partitions.n == 1)
+        set_error(call, a->topics.at->partitions.at->error_code,
+                  a->topics.at->partitions.at->error_message);
+}
+
 static void read_result(struct sqs_call *call)
 {
     const void *response = call->sent.response;
@@ -330,6 +368,7 @@ static void read_result(struct sqs_call *call)
     case API_INCREMENTAL_ALTER_CONFIGS: read_alter(call, response); break;
     case API_DELETE_GROUPS: read_delete_groups(call, response); break;
     case API_DESCRIBE_SHARE_GROUP_OFFSETS: read_group(call, response); break;
+    case API_ALTER_SHARE_GROUP_OFFSETS: read_feed(call, response); break;
     default: ASSERT(false);
     }
 }
@@ -352,7 +391,7 @@ struct run {
     struct sqs_request *request;
     sqs_plan *plan; /* NULL once it has run */
     void *arg;
-    bool needs_queue;
+    bool needs_queue, repeats;
 };
 
 static bool find_queue(struct sqs_request *r)
@@ -361,7 +400,7 @@ static bool find_queue(struct sqs_request *r)
     struct uuid earlier_id = r->queue.topic_id;
     if (!sqs_request_observe(r)) return false;
     if (!r->queue.is_queue || (was_found && !uuid_equal(earlier_id, r->queue.topic_id)))
-        return sqs_fail_no_queue(&r->error);
+        return sqs_request_fail_missing(r);
     /* A grant is audited where the request is carried out. */
     return r->permission == ACL_OP_DESCRIBE ||
            exchange_may_quietly(r->exchange, r->permission, ACL_RESOURCE_TOPIC,
@@ -386,9 +425,18 @@ static bool run_step(struct run *run)
     return exchange_run(r->exchange, step, run) ? r->error.code == SQS_OK : sqs_request_abandon(r);
 }
 
+/* Opening and closing a feed are idempotent, and the coordinator's metadata may be behind. */
+static bool should_repeat_feed(const struct sqs_call *call)
+{
+    return call->error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS || call->error == KAFKA_NOT_COORDINATOR ||
+           call->error == KAFKA_COORDINATOR_NOT_AVAILABLE || call->error == KAFKA_REQUEST_TIMED_OUT ||
+           call->error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+}
+
 /* A failed wait has canceled the others of its run, so the long poll must start them all again. */
 static bool should_repeat(const struct sqs_call *call)
 {
+    if (call->sent.api_key == API_ALTER_SHARE_GROUP_OFFSETS) return should_repeat_feed(call);
     if (call->sent.target != EXCHANGE_LEADER || call->sent.wait_ms > 0) return false;
     switch (call->error) {
     case KAFKA_NOT_LEADER_OR_FOLLOWER:
@@ -419,22 +467,27 @@ static bool complete(struct run run)
     r->calls = NULL;
     if (!run_step(&run)) return false;
     uint64_t deadline_ms = exchange_now_ms(r->exchange) + TIMEOUT_MS;
-    while (read_results(r) && run.needs_queue && exchange_now_ms(r->exchange) < deadline_ms)
+    while (read_results(r) && run.repeats && exchange_now_ms(r->exchange) < deadline_ms)
         if (!sqs_request_sleep(r, RETRY_PAUSE_MS) || !run_step(&run)) return false;
     return true;
 }
 
 bool sqs_call_run(struct sqs_request *r, sqs_plan *plan, void *arg)
 {
-    struct run run = { r, plan, arg, .needs_queue = true };
+    struct run run = { r, plan, arg, .needs_queue = true, .repeats = true };
     bool was_found = r->queue.is_queue;
     if (complete(run)) return true;
     if (r->error.code != SQS_NO_QUEUE || was_found || r->calls != NULL) return false;
     r->error.code = SQS_OK;
-    return sqs_request_sleep(r, METADATA_LAG_MS) && complete(run);
+    return sqs_request_sleep(r, SQS_METADATA_LAG_MS) && complete(run);
 }
 
 bool sqs_call_run_unchecked(struct sqs_request *r, sqs_plan *plan, void *arg)
 {
     return complete((struct run){ r, plan, arg, .needs_queue = false });
+}
+
+bool sqs_call_run_repeating(struct sqs_request *r, sqs_plan *plan, void *arg)
+{
+    return complete((struct run){ r, plan, arg, .repeats = true });
 }

@@ -8,6 +8,11 @@
 #include "broker/sqs/sqs_request.h"
 #include "proto/gen/queue.h"
 
+enum {
+    SQS_METADATA_LAG_MS = 250,   /* how long a request looks for what another broker may have created */
+    SQS_METADATA_WAIT_MS = 2000, /* how long it waits for a change that it knows to be committed */
+};
+
 struct sqs_call {
     struct exchange_call sent;
     const char *action; /* completes "Could not " */
@@ -27,6 +32,8 @@ typedef bool sqs_plan(struct sqs_request *r, void *arg);
 bool sqs_call_run(struct sqs_request *r, sqs_plan *plan, void *arg);
 /* The same without a look at the queue. It repeats no call. */
 bool sqs_call_run_unchecked(struct sqs_request *r, sqs_plan *plan, void *arg);
+/* Also without a look at the queue, but it repeats calls as sqs_call_run does. */
+bool sqs_call_run_repeating(struct sqs_request *r, sqs_plan *plan, void *arg);
 
 /* Whether the call has succeeded. Otherwise it sets the error. */
 bool sqs_call_check(const struct sqs_call *call, struct sqs_error *e);
@@ -53,6 +60,13 @@ void sqs_call_alter_topic(struct sqs_request *r, const struct sqs_settings *sett
 void sqs_call_alter_group(struct sqs_request *r, const struct sqs_settings *settings);
 /* `items` is a list of common/config/queue_tags.h. */
 void sqs_call_change_tags(struct sqs_request *r, enum topic_list_change change, const char *items);
+/* `items` are those of common/config/subscriptions.h. A trial changes nothing. */
+enum sqs_change_mode { SQS_CHANGE_TRIAL, SQS_CHANGE_FOR_REAL };
+void sqs_call_change_subscriptions(struct sqs_request *r, const char *queue,
+                                   enum topic_list_change change, const char *items,
+                                   enum sqs_change_mode mode);
+/* `offset` is one of proto/feed_request.h. */
+void sqs_call_feed(struct sqs_request *r, const char *queue, struct slice topic, int64_t offset);
 /* Lists the topics in which the queue's group has state. */
 void sqs_call_describe_group(struct sqs_request *r);
 void sqs_call_delete_group(struct sqs_request *r);

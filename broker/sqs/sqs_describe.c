@@ -26,6 +26,7 @@ enum part {
     PART_PUBLIC,
     PART_VISIBILITY,
     PART_TOPIC_SETTINGS,
+    PART_POLICY,
     PART_REDRIVE,
     PART_COUNTS,
     PART_DELAYED,
@@ -42,6 +43,7 @@ static enum part part_of(struct slice name)
 {
     if (slice_equal_text(name, "VisibilityTimeout")) return PART_VISIBILITY;
     if (sqs_attributes_is_topic_setting(name)) return PART_TOPIC_SETTINGS;
+    if (slice_equal_text(name, "Policy")) return PART_POLICY;
     if (slice_equal_text(name, "RedrivePolicy")) return PART_REDRIVE;
     if (slice_equal_text(name, AVAILABLE) || slice_equal_text(name, IN_FLIGHT)) return PART_COUNTS;
     return slice_equal_text(name, DELAYED) ? PART_DELAYED : PART_PUBLIC;
@@ -90,6 +92,7 @@ static void choose_parts(struct sqs_request *r, struct description *d)
     if (wants(d, "All")) {
         is_shown[PART_TOPIC_SETTINGS] =
             exchange_may_quietly(x, ACL_OP_DESCRIBE_CONFIGS, ACL_RESOURCE_TOPIC, topic);
+        is_shown[PART_POLICY] = is_shown[PART_TOPIC_SETTINGS];
         is_shown[PART_VISIBILITY] = is_shown[PART_TOPIC_SETTINGS] || may_receive(r);
         is_shown[PART_REDRIVE] =
             exchange_may_quietly(x, ACL_OP_DESCRIBE_CONFIGS, ACL_RESOURCE_GROUP, group);
@@ -105,7 +108,9 @@ static bool plan_counts(struct sqs_request *r, void *arg)
 {
     struct description *d = arg;
     choose_parts(r, d);
-    if ((d->is_named[PART_TOPIC_SETTINGS] || (d->is_named[PART_VISIBILITY] && !may_receive(r))) &&
+    /* As with tags, Describe suffices to learn that there is none. */
+    bool names_policy = d->is_named[PART_POLICY] && r->queue.attributes.policy != NULL;
+    if ((d->is_named[PART_TOPIC_SETTINGS] || names_policy || (d->is_named[PART_VISIBILITY] && !may_receive(r))) &&
         !sqs_request_authorize(r, ACL_OP_DESCRIBE_CONFIGS, ACL_RESOURCE_TOPIC, r->name))
         return false;
     if (d->is_named[PART_REDRIVE] &&

@@ -33,21 +33,45 @@ static const struct sqs_error_type types[SQS_CODES] = {
     [SQS_THROTTLED]               = { 403, "RequestThrottled", "RequestThrottled" },
     [SQS_TOO_LARGE]               = { 413, "RequestEntityTooLargeException", "RequestEntityTooLarge" },
     [SQS_TOO_MANY_ENTRIES]        = { 400, "TooManyEntriesInBatchRequest", LEGACY "TooManyEntriesInBatchRequest" },
+    [SQS_TOO_MANY_TAGS]           = { 400, "InvalidParameterValueException", "InvalidParameterValue" },
     [SQS_UNAVAILABLE]             = { 503, "ServiceUnavailable", "ServiceUnavailable" },
     [SQS_UNSUPPORTED]             = { 400, "UnsupportedOperation", LEGACY "UnsupportedOperation" },
     [SQS_WRONG_SIGNATURE]         = { 403, "InvalidSignatureException", "SignatureDoesNotMatch" },
 };
+
+/* Where SNS differs. It has only the Query protocol, and so no shapes. */
+static const struct { int http_status; const char *code; } sns_types[SQS_CODES] = {
+    [SQS_ACCESS_DENIED]           = { 403, "AuthorizationError" },
+    [SQS_BATCH_IDS_NOT_DISTINCT]  = { 400, "BatchEntryIdsNotDistinct" },
+    [SQS_BATCH_TOO_LONG]          = { 400, "BatchRequestTooLong" },
+    [SQS_EMPTY_BATCH]             = { 400, "EmptyBatchRequest" },
+    [SQS_INVALID_ATTRIBUTE_NAME]  = { 400, "InvalidParameter" },
+    [SQS_INVALID_ATTRIBUTE_VALUE] = { 400, "InvalidParameter" },
+    [SQS_INVALID_BATCH_ID]        = { 400, "InvalidBatchEntryId" },
+    [SQS_INVALID_CONTENTS]        = { 400, "ParameterValueInvalid" },
+    [SQS_INVALID_PARAMETER]       = { 400, "InvalidParameter" },
+    [SQS_MISSING_PARAMETER]       = { 400, "ValidationError" },
+    [SQS_NO_QUEUE]                = { 404, "NotFound" },
+    [SQS_NO_RESOURCE]             = { 404, "ResourceNotFound" },
+    [SQS_OVER_LIMIT]              = { 403, "SubscriptionLimitExceeded" },
+    [SQS_THROTTLED]               = { 400, "Throttling" },
+    [SQS_TOO_MANY_ENTRIES]        = { 400, "TooManyEntriesInBatchRequest" },
+    [SQS_TOO_MANY_TAGS]           = { 400, "TagLimitExceeded" },
+    [SQS_UNSUPPORTED]             = { 400, "InvalidParameter" },
+};
 /* clang-format on */
 
-const struct sqs_error_type *sqs_error_type(enum sqs_code code)
+struct sqs_error_type sqs_error_type(enum sqs_code code, enum sqs_service service)
 {
     ASSERT(code > SQS_OK && code < SQS_CODES);
-    return &types[code];
+    if (service == SERVICE_SQS || sns_types[code].code == NULL) return types[code];
+    return (struct sqs_error_type){ sns_types[code].http_status, sns_types[code].code,
+                                    sns_types[code].code };
 }
 
 bool sqs_error_is_senders(const struct sqs_error *e)
 {
-    return sqs_error_type(e->code)->http_status < 500;
+    return sqs_error_type(e->code, SERVICE_SQS).http_status < 500;
 }
 
 json_t *sqs_error_message(const struct sqs_error *e)
@@ -76,6 +100,16 @@ bool sqs_fail_value(struct sqs_error *e, const char *parameter, struct slice val
 {
     return sqs_fail(e, SQS_INVALID_PARAMETER, "Value %.*s for parameter %s is invalid. Reason: %s.",
                     SQS_QUOTE(value), parameter, reason);
+}
+
+bool sns_fail(struct sqs_error *e, const char *format, ...)
+{
+    struct err reason;
+    va_list args;
+    va_start(args, format);
+    vsnprintf(reason.text, sizeof reason.text, format, args);
+    va_end(args);
+    return sqs_fail(e, SQS_INVALID_PARAMETER, "Invalid parameter: %s", reason.text);
 }
 
 bool sqs_fail_no_queue(struct sqs_error *e)

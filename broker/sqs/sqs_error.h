@@ -1,4 +1,4 @@
-/* The errors of the SQS interface, under the names that Amazon's SDKs expect. Nothing here has
+/* The errors of the SQS and SNS interfaces, under the names that Amazon's SDKs expect. Nothing here has
  * effects, and any thread may call it. */
 #ifndef FLOTILLA_BROKER_SQS_SQS_ERROR_H
 #define FLOTILLA_BROKER_SQS_SQS_ERROR_H
@@ -34,6 +34,7 @@ enum sqs_code {
     SQS_THROTTLED,
     SQS_TOO_LARGE,
     SQS_TOO_MANY_ENTRIES,
+    SQS_TOO_MANY_TAGS,
     SQS_UNAVAILABLE,
     SQS_UNSUPPORTED,
     SQS_WRONG_SIGNATURE,
@@ -54,7 +55,9 @@ struct sqs_error {
         *cause; /* NULL, or a QUEUE_CAUSE_* for QueueAdmin, where SQS's codes are too coarse */
 };
 
-const struct sqs_error_type *sqs_error_type(enum sqs_code code);
+enum sqs_service { SERVICE_SQS, SERVICE_SNS };
+
+struct sqs_error_type sqs_error_type(enum sqs_code code, enum sqs_service service);
 bool sqs_error_is_senders(const struct sqs_error *e);
 /* The message as a JSON string, even if it quotes invalid text or was cut inside a character. */
 json_t *sqs_error_message(const struct sqs_error *e);
@@ -64,6 +67,8 @@ __attribute__((format(printf, 3, 4))) bool sqs_fail(struct sqs_error *e, enum sq
                                                     const char *format, ...);
 bool sqs_fail_value(struct sqs_error *e, const char *parameter, struct slice value,
                     const char *reason);
+/* SNS's InvalidParameter. The text follows "Invalid parameter: ". */
+__attribute__((format(printf, 2, 3))) bool sns_fail(struct sqs_error *e, const char *format, ...);
 bool sqs_fail_no_queue(struct sqs_error *e);
 bool sqs_fail_memory(struct sqs_error *e);
 /* `action` completes "Could not ", and `detail` may be null. */

@@ -16,12 +16,14 @@
 #define VALUE "Value"
 
 /* clang-format off */
-static const struct collection {
-    const char *item;   /* its name in a form */
+struct collection {
+    const char *item;   /* its name in a form; NULL ends a table */
     const char *member; /* its name in JSON, which some clients use in forms too */
     const char *key;    /* the field that names an item of a map; NULL for a list */
     bool has_fields;    /* otherwise an item is a string */
-} collections[] = {
+};
+
+static const struct collection sqs_collections[] = {
     { "Attribute",                                "Attributes",                  "Name", true },
     { "MessageAttribute",                         "MessageAttributes",           "Name", true },
     { "MessageSystemAttribute",                   "MessageSystemAttributes",     "Name", true },
@@ -35,6 +37,17 @@ static const struct collection {
     { "MessageSystemAttributeName",               "MessageSystemAttributeNames", NULL,   false },
     { "StringListValue",                          "StringListValues",            NULL,   false },
     { "TagKey",                                   "TagKeys",                     NULL,   false },
+    { 0 },
+};
+
+/* Its tags stay a list, because SNS refuses a repeated key. */
+static const struct collection sns_collections[] = {
+    { "Attributes",                 "Attributes",        "key",  true },
+    { "MessageAttributes",          "MessageAttributes", "Name", true },
+    { "PublishBatchRequestEntries", "Entries",           NULL,   true },
+    { "TagKeys",                    "TagKeys",           NULL,   false },
+    { "Tags",                       "Tags",              NULL,   true },
+    { 0 },
 };
 
 static const char *const integers[] = {
@@ -43,12 +56,10 @@ static const char *const integers[] = {
 };
 /* clang-format on */
 
-static const struct collection *find_collection(struct slice name)
+static const struct collection *find_collection(const struct collection *table, struct slice name)
 {
-    for (size_t i = 0; i < sizeof collections / sizeof *collections; i++)
-        if (slice_equal_text(name, collections[i].item) ||
-            slice_equal_text(name, collections[i].member))
-            return &collections[i];
+    for (const struct collection *c = table; c->item != NULL; c++)
+        if (slice_equal_text(name, c->item) || slice_equal_text(name, c->member)) return c;
     return NULL;
 }
 
@@ -114,18 +125,18 @@ static int64_t take_number(struct slice *rest)
 {
     struct slice after = *rest;
     int64_t number;
-    sqs_text_strip_prefix(&after, "member.");
+    if (!sqs_text_strip_prefix(&after, "member.")) sqs_text_strip_prefix(&after, "entry.");
     if (!staging_number_parse(take_part(&after, '.'), &number)) return 1;
     *rest = after;
     return number;
 }
 
-static bool place(json_t *object, const struct parameter *p)
+static bool place(json_t *object, const struct collection *table, const struct parameter *p)
 {
     struct slice name = p->name;
     for (int depth = 0; object != NULL; depth++) {
         struct slice rest = name, head = take_part(&rest, '.');
-        const struct collection *c = find_collection(head);
+        const struct collection *c = find_collection(table, head);
         if (c == NULL && (rest.n == 0 || !slice_equal_text(head, VALUE)))
             return set_value(object, (const char *)name.at, p);
         if (depth == SQS_FORM_DEPTH_MAX) return fail_parameter(p, "is nested too deeply");
@@ -146,7 +157,7 @@ static bool place(json_t *object, const struct parameter *p)
     return fail_parameter(p, "is a field of something that has a value");
 }
 
-static bool place_all(json_t *object, struct slice form, size_t *count, struct arena *a,
+static bool place_all(json_t *object, const struct collection *table, struct slice form, size_t *count, struct arena *a,
                       struct sqs_error *e)
 {
     while (form.n > 0) {
@@ -161,7 +172,7 @@ static bool place_all(json_t *object, struct slice form, size_t *count, struct a
             return sqs_fail(e, SQS_MALFORMED,
                             "The parameter %.*s is not percent-encoded text. Write '%%' as %%25.",
                             SQS_QUOTE(name));
-        if (!place(object, &p)) return false;
+        if (!place(object, table, &p)) return false;
     }
     return true;
 }
@@ -197,7 +208,7 @@ static bool add_to_map(json_t *map, const struct collection *c, const json_t *it
                        struct sqs_error *e)
 {
     struct slice key = sqs_json_slice(json_object_get(item, c->key));
-    json_t *value = json_object_get(item, VALUE);
+    json_t *value = json_object_get(item, strcmp(c->key, "key") == 0 ? "value" : VALUE);
     if (slice_is_null(key) || memchr(key.at, '\0', key.n) != NULL)
         return sqs_fail(e, SQS_MALFORMED, "Each %s needs a %s without NUL characters.", c->item,
                         c->key);
@@ -208,22 +219,22 @@ static bool add_to_map(json_t *map, const struct collection *c, const json_t *it
 }
 
 /* SQS_FORM_DEPTH_MAX bounds the recursion. */
-static bool assemble(json_t *object, struct arena *a, struct sqs_error *e)
+static bool assemble(json_t *object, const struct collection *table, struct arena *a, struct sqs_error *e)
 {
     const char *member;
     json_t *child;
     json_object_foreach(object, member, child)
     {
-        const struct collection *c = find_collection(slice_of_text(member));
+        const struct collection *c = find_collection(table, slice_of_text(member));
         if (c == NULL) {
-            if (!assemble(child, a, e)) return false;
+            if (!assemble(child, table, a, e)) return false;
             continue;
         }
         struct item *items = sort_items(child, a);
         json_t *all = c->key != NULL ? json_object() : json_array();
         bool is_valid = true;
         for (size_t i = 0; is_valid && i < json_object_size(child); i++)
-            is_valid = assemble(items[i].value, a, e) &&
+            is_valid = assemble(items[i].value, table, a, e) &&
                        (c->key != NULL ? add_to_map(all, c, items[i].value, e)
                                        : json_array_append(all, items[i].value) == 0);
         json_object_iter_set_new(object, json_object_key_to_iter(member), all);
@@ -232,13 +243,23 @@ static bool assemble(json_t *object, struct arena *a, struct sqs_error *e)
     return true;
 }
 
-json_t *sqs_form_parse(struct slice query, struct slice body, struct arena *a, struct sqs_error *e)
+static json_t *parse(const struct collection *table, struct slice query, struct slice body, struct arena *a, struct sqs_error *e)
 {
     json_t *in = json_object();
     size_t count = 0;
-    if (place_all(in, query, &count, a, e) && place_all(in, body, &count, a, e) &&
-        assemble(in, a, e))
+    if (place_all(in, table, query, &count, a, e) && place_all(in, table, body, &count, a, e) &&
+        assemble(in, table, a, e))
         return in;
     json_decref(in);
     return NULL;
+}
+
+json_t *sqs_form_parse(struct slice query, struct slice body, struct arena *a, struct sqs_error *e)
+{
+    return parse(sqs_collections, query, body, a, e);
+}
+
+json_t *sns_form_parse(struct slice query, struct slice body, struct arena *a, struct sqs_error *e)
+{
+    return parse(sns_collections, query, body, a, e);
 }

@@ -17,5 +17,7 @@ enum {
 /* `query` follows the '?' of the URL. Both are percent-encoded, and may be empty. The object also has
  * the members Action and Version. Returns NULL with the error. The arena must have no limit. */
 json_t *sqs_form_parse(struct slice query, struct slice body, struct arena *a, struct sqs_error *e);
+/* The same for SNS, which names its lists and maps differently. */
+json_t *sns_form_parse(struct slice query, struct slice body, struct arena *a, struct sqs_error *e);
 
 #endif

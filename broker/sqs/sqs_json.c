@@ -189,3 +189,14 @@ void sqs_json_set_unless_empty(json_t *out, const char *name, json_t *take_value
         json_object_set(out, name, take_value);
     json_decref(take_value);
 }
+
+bool sqs_json_texts_equal(const char *a, const char *b)
+{
+    if (a == NULL || b == NULL) return a == b;
+    if (strcmp(a, b) == 0) return true;
+    json_t *x = json_loads(a, 0, NULL), *y = json_loads(b, 0, NULL);
+    bool is_equal = json_equal(x, y);
+    json_decref(x);
+    json_decref(y);
+    return is_equal;
+}

@@ -38,4 +38,7 @@ void sqs_json_set_number(json_t *out, const char *name, int64_t number);
 /* Like Amazon, leaves out an empty array or object. */
 void sqs_json_set_unless_empty(json_t *out, const char *name, json_t *take_value);
 
+/* Whether two texts, of which each may be NULL, are the same JSON. */
+bool sqs_json_texts_equal(const char *a, const char *b);
+
 #endif

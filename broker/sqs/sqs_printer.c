@@ -205,3 +205,50 @@ char *sqs_print_xml(const char *root, const char *operation, const json_t *objec
     *size_bytes = p.n;
     return p.at;
 }
+
+/* ---- SNS's XML, in which a list or a map is an element around its items ---- */
+
+static void put_sns_element(struct text *p, const char *name, const json_t *value);
+
+static void put_sns_members(struct text *p, const json_t *object, bool is_map)
+{
+    const char *name;
+    const json_t *member;
+    json_object_foreach((json_t *)object, name, member)
+    {
+        if (!is_map) {
+            put_sns_element(p, name, member);
+            continue;
+        }
+        text_put(p, "<entry><key>");
+        put_characters(p, slice_of_text(name));
+        text_put(p, "</key>");
+        put_element(p, "value", member, NULL);
+        text_put(p, "</entry>");
+    }
+}
+
+static void put_sns_element(struct text *p, const char *name, const json_t *value)
+{
+    if (!json_is_object(value) && !json_is_array(value)) {
+        put_element(p, name, value, NULL);
+        return;
+    }
+    put_tag(p, "<", name);
+    for (size_t i = 0; i < json_array_size(value); i++)
+        put_sns_element(p, "member", json_array_get(value, i));
+    put_sns_members(p, value, strcmp(name, "Attributes") == 0);
+    put_tag(p, "</", name);
+}
+
+char *sns_print_xml(const char *root, const json_t *object, size_t *size_bytes)
+{
+    struct text p = { 0 };
+    text_put(&p, "<?xml version=\"1.0\"?><");
+    text_put(&p, root);
+    text_put(&p, " xmlns=\"http://sns.amazonaws.com/doc/2010-03-31/\">");
+    put_sns_members(&p, object, false);
+    put_tag(&p, "</", root);
+    *size_bytes = p.n;
+    return p.at;
+}

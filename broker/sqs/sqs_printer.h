@@ -11,5 +11,7 @@ char *sqs_print(const json_t *value, size_t *size_bytes);
  * `operation` is part of the name of a batch's entries. */
 char *sqs_print_xml(const char *root, const char *operation, const json_t *object,
                     size_t *size_bytes);
+/* The same for SNS. */
+char *sns_print_xml(const char *root, const json_t *object, size_t *size_bytes);
 
 #endif

@@ -9,9 +9,6 @@
 #include "common/config/sqs_queue.h"
 #include "common/config/staging_topic.h"
 
-/* Flotilla has no accounts, but clients expect one in URLs and ARNs. */
-#define ACCOUNT "000000000000"
-
 void sqs_request_set_name(struct sqs_request *r, struct slice name)
 {
     ASSERT(topic_name_is_valid(name));
@@ -25,20 +22,32 @@ const char *sqs_request_url_prefix(struct sqs_request *r)
     struct slice host = slice_of_text(exchange_header(r->exchange, "Host"));
     struct slice forwarded = slice_of_text(exchange_header(r->exchange, "X-Forwarded-Proto"));
     bool is_tls = r->exchange->request.is_tls || slice_equal_text(forwarded, "https");
-    if (host.n == 0 || host.n > LIMIT_ADDRESS || !sqs_text_is_valid(host)) return "/" ACCOUNT "/";
-    return arena_printf(&r->arena, "%s://%s/" ACCOUNT "/", is_tls ? "https" : "http",
+    if (host.n == 0 || host.n > LIMIT_ADDRESS || !sqs_text_is_valid(host)) return "/" SQS_ACCOUNT "/";
+    return arena_printf(&r->arena, "%s://%s/" SQS_ACCOUNT "/", is_tls ? "https" : "http",
                         (const char *)host.at);
+}
+
+const char *sqs_request_arn_prefix_of(struct sqs_request *r, const char *service)
+{
+    const char *signature = exchange_header(r->exchange, "Authorization");
+    const char *scope_end = r->service == SERVICE_SNS ? "/sns/aws4_request" : "/sqs/aws4_request";
+    const char *end = signature != NULL ? strstr(signature, scope_end) : NULL;
+    struct slice region = SLICE_NULL;
+    if (end != NULL)
+        region = sqs_text_last_part(slice_of(signature, (size_t)(end - signature)), '/');
+    if (!sqs_text_is_name(region)) region = slice_of_text("us-east-1");
+    return arena_printf(&r->arena, "arn:aws:%s:%.*s:" SQS_ACCOUNT ":", service, SQS_QUOTE(region));
 }
 
 const char *sqs_request_arn_prefix(struct sqs_request *r)
 {
-    const char *signature = exchange_header(r->exchange, "Authorization");
-    const char *service = signature != NULL ? strstr(signature, "/sqs/aws4_request") : NULL;
-    struct slice region = SLICE_NULL;
-    if (service != NULL)
-        region = sqs_text_last_part(slice_of(signature, (size_t)(service - signature)), '/');
-    if (!sqs_text_is_name(region)) region = slice_of_text("us-east-1");
-    return arena_printf(&r->arena, "arn:aws:sqs:%.*s:" ACCOUNT ":", SQS_QUOTE(region));
+    return sqs_request_arn_prefix_of(r, "sqs");
+}
+
+bool sqs_request_fail_missing(struct sqs_request *r)
+{
+    return r->service == SERVICE_SNS ? sqs_fail(&r->error, SQS_NO_QUEUE, "Topic does not exist")
+                                     : sqs_fail_no_queue(&r->error);
 }
 
 const char *sqs_request_group_text(struct sqs_request *r)
@@ -95,20 +104,25 @@ static const char *copy_setting(struct sqs_request *r, const struct cluster_topi
 bool sqs_request_observe(struct sqs_request *r)
 {
     const struct cluster_topic *t = NULL;
+    bool is_sns = r->service == SERVICE_SNS;
+    const char *action = is_sns ? "look up the topic" : "look up the queue";
     enum kafka_error error = exchange_find_topic(r->exchange, slice_of_text(r->name), &t);
     if (error != KAFKA_NONE && error != KAFKA_UNKNOWN_TOPIC_OR_PARTITION)
-        return sqs_fail_kafka(&r->error, error, "look up the queue", SLICE_NULL);
+        return sqs_fail_kafka(&r->error, error, action, SLICE_NULL);
     struct sqs_queue *q = &r->queue;
-    const char *tags = q->tags, *arn_prefix = q->redrive_arn_prefix;
-    *q = (struct sqs_queue){ .is_queue = error == KAFKA_NONE && sqs_topic_is_queue(t) };
+    const struct sqs_queue earlier = *q;
+    *q = (struct sqs_queue){
+        .is_queue = error == KAFKA_NONE &&
+                    (is_sns ? t->config.role.kind == TOPIC_SNS : sqs_topic_is_queue(t))
+    };
     q->group = q->is_queue ? arena_text(&r->arena, slice_of_text(t->config.queue_group))
                            : arena_printf(&r->arena, "%s" SQS_GROUP_SUFFIX, r->name);
-    observe_staging_topic(r);
+    if (!is_sns) observe_staging_topic(r);
     if (error != KAFKA_NONE) return true;
 
     const struct cluster *cluster = exchange_cluster(r->exchange);
     if (!q->is_queue && cluster_is_incomplete(cluster))
-        return sqs_fail_kafka(&r->error, KAFKA_LEADER_NOT_AVAILABLE, "look up the queue",
+        return sqs_fail_kafka(&r->error, KAFKA_LEADER_NOT_AVAILABLE, action,
                               SLICE_NULL);
     const char *creating = q->is_queue ? NULL : sqs_topic_setting(t, SQS_SETTING_CREATING);
     q->topic_id = t->topic_id;
@@ -117,8 +131,11 @@ bool sqs_request_observe(struct sqs_request *r)
     q->creating = creating != NULL ? strtoll(creating, NULL, 10) : 0;
     q->attributes = sqs_attributes_load(t, cluster_group_config(cluster, slice_of_text(q->group)));
     if (r->permission == ACL_OP_READ || r->permission == ACL_OP_WRITE) return true;
-    q->tags = copy_setting(r, t, SQS_SETTING_TAGS, tags);
-    q->redrive_arn_prefix = copy_setting(r, t, SQS_SETTING_REDRIVE_ARN, arn_prefix);
+    q->tags = copy_setting(r, t, SQS_SETTING_TAGS, earlier.tags);
+    q->redrive_arn_prefix = copy_setting(r, t, SQS_SETTING_REDRIVE_ARN, earlier.redrive_arn_prefix);
+    q->subscriptions = copy_setting(r, t, TOPIC_QUEUE_SUBSCRIPTIONS, earlier.subscriptions);
+    q->display_name = copy_setting(r, t, SNS_SETTING_DISPLAY_NAME, earlier.display_name);
+    q->attributes.policy = copy_setting(r, t, SQS_SETTING_POLICY, earlier.attributes.policy);
     return true;
 }
 

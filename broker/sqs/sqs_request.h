@@ -11,7 +11,11 @@
 #include "broker/sqs/sqs_limits.h"
 #include "common/config/staging_topic.h"
 
-/* A copy of what the metadata had under the queue's names in the latest step. */
+/* Flotilla has no accounts, but clients expect one in URLs and ARNs. */
+#define SQS_ACCOUNT "000000000000"
+
+/* A copy of what the metadata had under the queue's names in the latest step. For a request of SNS, the
+ * SNS topic takes the place of the queue, here and in sqs_call.h. It has no staging topic or group. */
 struct sqs_queue {
     struct uuid
         topic_id; /* zero: no such topic, so only the staging topic and the group are valid */
@@ -24,11 +28,12 @@ struct sqs_queue {
     const char *group;          /* a setting, so errors use sqs_request_group_text */
     struct sqs_attributes attributes;
     /* NULL if the setting is absent. The operations on messages do not look them up. */
-    const char *tags, *redrive_arn_prefix;
+    const char *tags, *redrive_arn_prefix, *subscriptions, *display_name;
 };
 
 struct sqs_request {
     struct exchange *exchange;
+    enum sqs_service service;
     struct arena arena; /* without a limit: it holds little more than the body, which is charged */
     json_t *in, *out;
     struct sqs_error error;
@@ -69,9 +74,13 @@ bool sqs_untag_queue(struct sqs_request *r);
 /* ---- off the event loop ---- */
 
 void sqs_request_set_name(struct sqs_request *r, struct slice name);
-/* A queue's URL and ARN without its name. They repeat the client's own address and region. */
+/* A queue's URL and ARN without its name. They repeat the client's own address and region. The last
+ * function makes the ARN of the service "sqs" or "sns". */
 const char *sqs_request_url_prefix(struct sqs_request *r);
 const char *sqs_request_arn_prefix(struct sqs_request *r);
+const char *sqs_request_arn_prefix_of(struct sqs_request *r, const char *service);
+/* Sets the error for a missing queue or SNS topic. */
+bool sqs_request_fail_missing(struct sqs_request *r);
 /* How errors refer to the queue's group. */
 const char *sqs_request_group_text(struct sqs_request *r);
 void sqs_request_print_url(struct sqs_request *r);

@@ -6,10 +6,12 @@
  * 3. If a topic rejects a record batch for its contents, produce its messages one by one, so that
  *    only the faulty entries fail.
  *
- * A FIFO queue leaves the producing to sqs_ordered_send.h. */
+ * A FIFO queue leaves the producing to sqs_ordered_send.h. SNS's Publish takes the same steps, with its
+ * own rules. */
+#include "broker/sqs/sqs_send.h"
+
 #include <inttypes.h>
 
-#include "broker/sqs/sqs_batch.h"
 #include "broker/sqs/sqs_ordered_send.h"
 #include "broker/sqs/sqs_record.h"
 #include "broker/sqs/sqs_text.h"
@@ -19,6 +21,7 @@ enum { DELAY_OF_QUEUE = -1 };
 
 struct send {
     struct sqs_request *request;
+    const struct sqs_send_rules *rules;
     struct sqs_batch batch;
     struct sqs_message messages[SQS_BATCH_MAX];
     struct record records[SQS_BATCH_MAX];
@@ -28,18 +31,17 @@ struct send {
     struct sqs_ordered_send *ordered; /* NULL unless it is a FIFO queue */
 };
 
-static bool parse(struct sqs_request *r, struct send *s)
+/* ---- SQS's rules ---- */
+
+static bool parse(struct sqs_request *r, struct sqs_batch *batch, struct sqs_message *messages)
 {
     size_t total_bytes = 0;
-    if (!sqs_batch_parse(r, &s->batch)) return false;
-    for (size_t i = 0; i < s->batch.n; i++) {
-        struct sqs_entry *entry = &s->batch.entries[i];
-        s->messages[i].delay_ms = DELAY_OF_QUEUE;
-        sqs_message_parse(entry->in, &r->arena, &s->messages[i], &entry->error);
-        total_bytes += sqs_message_bytes(&s->messages[i]);
+    for (size_t i = 0; i < batch->n; i++) {
+        struct sqs_entry *entry = &batch->entries[i];
+        messages[i].delay_ms = DELAY_OF_QUEUE;
+        sqs_message_parse(entry->in, &r->arena, &messages[i], &entry->error);
+        total_bytes += sqs_message_bytes(&messages[i]);
     }
-    struct slice trace = slice_of_text(exchange_header(r->exchange, "X-Amzn-Trace-Id"));
-    if (trace.n <= SQS_TRACE_HEADER_MAX) s->trace_header = trace;
     if (r->is_batch && total_bytes > SQS_MESSAGE_BYTES_MAX)
         return sqs_fail(&r->error, SQS_BATCH_TOO_LONG,
                         "Batch requests cannot be longer than %d bytes. You have sent %zu bytes.",
@@ -63,29 +65,33 @@ static bool check_fifo_ids(const struct sqs_request *r, const struct sqs_message
 }
 
 /* As at Amazon, an entry without its group or its deduplication id fails the whole request. */
-static bool check_fifo_batch(struct sqs_request *r, const struct send *s)
+static bool check_fifo_batch(struct sqs_request *r, const struct sqs_batch *batch, const struct sqs_message *messages)
 {
-    for (size_t i = 0; i < s->batch.n; i++)
-        if (s->batch.entries[i].error.code == SQS_OK &&
-            !check_fifo_ids(r, &s->messages[i], &r->error))
+    for (size_t i = 0; r->is_batch && sqs_request_is_fifo(r) && i < batch->n; i++)
+        if (batch->entries[i].error.code == SQS_OK &&
+            !check_fifo_ids(r, &messages[i], &r->error))
             return false;
     return true;
+}
+
+void sqs_send_make_fifo(struct sqs_request *r, struct sqs_message *m)
+{
+    if (slice_is_null(m->deduplication_id))
+        m->deduplication_id = sqs_text_sha256_hex(&r->arena, m->body);
+    m->is_fifo = true;
+    m->has_group_scope = r->queue.attributes.flags[SQS_HAS_GROUP_SCOPE];
 }
 
 /* The leader applies the queue's delay, so the message itself has none. */
 static bool apply_fifo_attributes(struct sqs_request *r, struct sqs_message *m, struct sqs_error *e)
 {
-    const bool *flags = r->queue.attributes.flags;
     if (m->delay_ms > 0)
         return sqs_fail_value(e, "DelaySeconds",
                               slice_of_text(
                                   arena_printf(&r->arena, "%" PRId64, m->delay_ms / 1000)),
                               NOT_FOR_TYPE);
     if (!check_fifo_ids(r, m, e)) return false;
-    if (slice_is_null(m->deduplication_id))
-        m->deduplication_id = sqs_text_sha256_hex(&r->arena, m->body);
-    m->is_fifo = true;
-    m->has_group_scope = flags[SQS_HAS_GROUP_SCOPE];
+    sqs_send_make_fifo(r, m);
     m->delay_ms = 0;
     return true;
 }
@@ -110,6 +116,8 @@ static bool apply_attributes(struct sqs_request *r, struct sqs_message *m, struc
                         r->staging_name);
     return true;
 }
+
+/* ---- the steps ---- */
 
 static struct record make_record(struct send *s, struct sqs_message *m, struct uuid random)
 {
@@ -156,12 +164,12 @@ static void produce_together(struct send *s, struct uuid topic_id)
 static bool plan_together(struct sqs_request *r, void *arg)
 {
     struct send *s = arg;
-    if (r->is_batch && sqs_request_is_fifo(r) && !check_fifo_batch(r, s)) return false;
+    if (!s->rules->check(r, &s->batch, s->messages)) return false;
     struct uuid random[SQS_BATCH_MAX];
     env_random(exchange_env(r->exchange), random, s->batch.n * sizeof *random);
     for (size_t i = 0; i < s->batch.n; i++) {
         struct sqs_error *e = &s->batch.entries[i].error;
-        if (e->code == SQS_OK && apply_attributes(r, &s->messages[i], e))
+        if (e->code == SQS_OK && s->rules->apply(r, &s->messages[i], e))
             s->records[i] = make_record(s, &s->messages[i], random[i]);
     }
     if (sqs_request_is_fifo(r)) {
@@ -184,7 +192,7 @@ static bool plan_one_by_one(struct sqs_request *r, void *arg)
     struct send *s = arg;
     for (size_t i = 0; i < s->batch.n; i++) {
         struct sqs_entry *entry = &s->batch.entries[i];
-        if (is_rejected(entry->call) && apply_attributes(r, &s->messages[i], &entry->error))
+        if (is_rejected(entry->call) && s->rules->apply(r, &s->messages[i], &entry->error))
             entry->call = produce(s, topic_of(s, i), &s->records[i], 1);
     }
     return true;
@@ -207,14 +215,24 @@ static void print_result(void *arg, size_t index, json_t *out)
     if (sent != NULL) s->messages[index].offset = sent->offset;
     if (sent != NULL && sent->state == DEDUP_DUPLICATE && !uuid_is_zero(sent->message_id))
         s->messages[index].id = sqs_text_of_uuid(&s->request->arena, sent->message_id);
-    sqs_message_print_sent(&s->messages[index], &s->request->arena, out);
+    s->rules->print(&s->messages[index], &s->request->arena, out);
+}
+
+bool sqs_send(struct sqs_request *r, const struct sqs_send_rules *rules)
+{
+    struct send s = { .request = r, .rules = rules };
+    struct slice trace = slice_of_text(exchange_header(r->exchange, "X-Amzn-Trace-Id"));
+    if (trace.n <= SQS_TRACE_HEADER_MAX) s.trace_header = trace;
+    bool has_run =
+        sqs_batch_parse(r, &s.batch) && rules->parse(r, &s.batch, s.messages) && send_all(r, &s);
+    for (size_t i = 0; i < s.record_batches_n; i++) buf_unref(s.record_batches[i]);
+    if (s.ordered != NULL) sqs_ordered_send_close(s.ordered);
+    return has_run && sqs_batch_respond(r, &s.batch, print_result, &s);
 }
 
 bool sqs_send_message(struct sqs_request *r)
 {
-    struct send s = { .request = r };
-    bool has_run = parse(r, &s) && send_all(r, &s);
-    for (size_t i = 0; i < s.record_batches_n; i++) buf_unref(s.record_batches[i]);
-    if (s.ordered != NULL) sqs_ordered_send_close(s.ordered);
-    return has_run && sqs_batch_respond(r, &s.batch, print_result, &s);
+    static const struct sqs_send_rules rules = { parse, check_fifo_batch, apply_attributes,
+                                                 sqs_message_print_sent };
+    return sqs_send(r, &rules);
 }

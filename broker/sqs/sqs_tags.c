@@ -11,12 +11,17 @@ struct change {
     const char *list;
 };
 
+static const char *noun(const struct sqs_request *r)
+{
+    return r->service == SERVICE_SNS ? "topic" : "queue";
+}
+
 static bool check_count(struct sqs_request *r, size_t n)
 {
     return n <= QUEUE_TAGS_MAX ||
            sqs_fail(
-               &r->error, SQS_INVALID_PARAMETER,
-               "Too many tags added for queue. A queue can have %d, and a request can name as many.",
+               &r->error, SQS_TOO_MANY_TAGS,
+               "Too many tags added for %s. A %s can have %d, and a request can name as many.", noun(r), noun(r),
                QUEUE_TAGS_MAX);
 }
 
@@ -54,7 +59,7 @@ bool sqs_tags_parse(struct sqs_request *r, const char **list)
     }
     struct err expected;
     return queue_tags_check(slice_of_text(*list), &expected) ||
-           sqs_fail(&r->error, SQS_INVALID_PARAMETER, "A queue can have %s.", expected.text);
+           sqs_fail(&r->error, SQS_INVALID_PARAMETER, "A %s can have %s.", noun(r), expected.text);
 }
 
 bool sqs_tags_are_shown(const struct sqs_queue *q, const void *list)

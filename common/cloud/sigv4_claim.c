@@ -8,7 +8,6 @@
 #include "common/base/percent.h"
 
 #define SCHEME "AWS4-HMAC-SHA256 "
-#define SERVICE "sqs"
 
 struct authorization {
     struct slice credential, signed_headers, signature;
@@ -68,10 +67,14 @@ static const char *parse_credential(struct slice rest, struct sigv4_claim *claim
     struct slice key_id = take_field(&rest, '/');
     struct slice date = take_field(&rest, '/');
     struct slice region = take_field(&rest, '/');
-    if (!slice_equal_text(rest, SERVICE "/aws4_request") ||
+    struct slice service = take_field(&rest, '/');
+    if ((!slice_equal_text(service, "sqs") && !slice_equal_text(service, "sns")) ||
+        !slice_equal_text(rest, "aws4_request") ||
+        !slice_to_text(service, claim->service, sizeof claim->service) ||
         !slice_to_text(key_id, claim->key_id, sizeof claim->key_id) ||
         !slice_to_text(region, claim->region, sizeof claim->region))
-        return "The signature's Credential must be KEY_ID/DATE/REGION/sqs/aws4_request.";
+        return "The signature's Credential must be KEY_ID/DATE/REGION/sqs/aws4_request, or the "
+               "same with sns.";
     if (!slice_equal(date, slice_of(claim->time, SIGV4_DATE_LENGTH)))
         return "The date in the signature's Credential differs from X-Amz-Date.";
     return NULL;

@@ -1,4 +1,4 @@
-/* The server's side of AWS Signature Version 4, for SQS. The functions are pure.
+/* The server's side of AWS Signature Version 4, for SQS and SNS. The functions are pure.
  *
  * Verification has two steps, so that the body is not hashed on the event loop. The connection's
  * thread reduces the request to a claim, and the loop checks that against the access key. */
@@ -28,6 +28,7 @@ struct sigv4_claim {
     const char *malformed; /* a static text for the client; if set, the other fields are empty */
     char key_id[SIGV4_KEY_ID_SIZE];
     char region[SIGV4_REGION_SIZE];
+    char service[sizeof "sqs"]; /* or "sns" */
     char time[sizeof "20130524T000000Z"];
     int64_t time_ms;
     char request_hash[SIGV4_HASH_TEXT_SIZE];

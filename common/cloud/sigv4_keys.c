@@ -10,6 +10,7 @@ enum { SLOTS = 256 }; /* Access keys that share a slot replace each other, which
 
 struct key_inputs {
     char secret[AWS_KEY_SIZE], date[SIGV4_DATE_LENGTH], region[SIGV4_REGION_SIZE];
+    char service[sizeof "sqs"];
 };
 
 struct slot {
@@ -39,12 +40,15 @@ bool sigv4_keys_verify(struct sigv4_keys *keys, const struct sigv4_claim *claim,
                        struct slice secret)
 {
     ASSERT(claim->malformed == NULL);
-    const struct sigv4_scope scope = { claim->time, claim->region, "sqs" };
-    struct slot *slot = &keys->slots[java_hash(slice_of_text(claim->key_id)) % SLOTS];
+    const struct sigv4_scope scope = { claim->time, claim->region, claim->service };
+    /* An application that publishes and receives alternates between the two services. */
+    size_t hash = java_hash(slice_of_text(claim->key_id)) + java_hash(slice_of_text(claim->service));
+    struct slot *slot = &keys->slots[hash % SLOTS];
     struct key_inputs inputs = { 0 };
     if (!slice_to_text(secret, inputs.secret, sizeof inputs.secret)) return false;
     memcpy(inputs.date, claim->time, sizeof inputs.date);
     memcpy(inputs.region, claim->region, sizeof inputs.region);
+    memcpy(inputs.service, claim->service, sizeof inputs.service);
     if (slot->hmac == NULL || memcmp(&slot->inputs, &inputs, sizeof inputs) != 0) {
         EVP_MAC_CTX_free(slot->hmac);
         *slot = (struct slot){ inputs, sigv4_signing_key_new(&scope, secret) };

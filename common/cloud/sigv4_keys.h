@@ -1,7 +1,7 @@
-/* Keeps the signing keys of recent SQS requests. Deriving one takes four HMACs, and it serves all
- * requests with the same secret, date and region.
+/* Keeps the signing keys of recent SQS and SNS requests. Deriving one takes four HMACs, and it serves
+ * all requests with the same secret, date, region and service.
  *
- * A key is found by all three of those, so it never needs to be invalidated. Owned by the gateway,
+ * A key is found by all four of those, so it never needs to be invalidated. Owned by the gateway,
  * and used only on the event loop. */
 #ifndef FLOTILLA_CLOUD_SIGV4_KEYS_H
 #define FLOTILLA_CLOUD_SIGV4_KEYS_H

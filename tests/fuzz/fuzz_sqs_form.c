@@ -10,10 +10,10 @@
 #include "common/base/assert.h"
 #include "common/config/queue_tags.h"
 
-static void check_form(struct slice input, struct arena *a)
+static void check_form(typeof(sqs_form_parse) *parse, struct slice input, struct arena *a)
 {
     struct sqs_error e = { .code = SQS_OK };
-    json_t *in = sqs_form_parse(SLICE_NULL, input, a, &e);
+    json_t *in = parse(SLICE_NULL, input, a, &e);
     ASSERT((in != NULL) == (e.code == SQS_OK));
     if (in == NULL) return;
     char *text = json_dumps(in, 0);
@@ -75,7 +75,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct arena a;
     struct slice input = size > 0 ? slice_of(data, size) : slice_of("", 0);
     arena_init(&a, SIZE_MAX);
-    check_form(input, &a);
+    check_form(sqs_form_parse, input, &a);
+    check_form(sns_form_parse, input, &a);
     check_xml(input);
     check_tags(input, &a);
     arena_close(&a);

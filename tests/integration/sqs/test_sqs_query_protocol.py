@@ -136,7 +136,7 @@ FAULTS = {
     "no queue": ("Action=PurgeQueue&QueueUrl=absent", "AWS.SimpleQueueService.NonExistentQueue"),
     "no URL": ("Action=PurgeQueue", "must contain the parameter QueueUrl"),
     "markup in an error": ("Action=%3C/Message%3E%0D%01", "The action </Message>\r? is not valid"),
-    "SNS": ("Action=Publish&Version=2010-03-31&Message=a", "not SNS"),
+    "SNS": ("Action=Publish&Version=2010-03-31&Message=a", "InvalidParameter: Invalid parameter: TopicArn"),
     "percent sign": (SEND + "100%", "MessageBody is not percent-encoded"),
     "Latin-1": (SEND + "gr%F6%DFe", "MessageBody is not valid UTF-8"),
     "control character": (SEND + "a%00", "InvalidMessageContents"),
@@ -188,5 +188,5 @@ def test_an_access_key_signs_forms_and_queries(tmp_path):
         assert "SignatureDoesNotMatch" in error(client.request("GET", target.replace("SendMessage", "PurgeQueue")))
         assert "MissingAuthenticationToken" in error(api.request("GET", target))
         client, target, body = signed("POST", "sns", data={"Action": "ListTopics", "Version": "2010-03-31"})
-        assert "not SNS" in error(client.request("POST", target, body))
+        assert "<ListTopicsResult>" in client.request("POST", target, body).text
         assert bodies(receive(sqs, "jobs", 2)) == [TEXT, TEXT]

@@ -135,7 +135,7 @@ def test_unsupported_features_say_so_and_create_nothing(cluster, sqs):
     for feature, operation, parameters in [
         ("SqsManagedSseEnabled out, or set it to false", sqs.create_queue,
          {"QueueName": "never", "Attributes": {"SqsManagedSseEnabled": "true"}}),
-        ("flotilla acl add", sqs.create_queue, {"QueueName": "never", "Attributes": {"Policy": "{}"}}),
+        ("flotilla acl add", sqs.create_queue, {"QueueName": "never", "Attributes": {"RedriveAllowPolicy": "{}"}}),
         ("encryption", sqs.set_queue_attributes, {"QueueUrl": "dead", "Attributes": {"KmsMasterKeyId": "k"}}),
         ("policies", sqs.add_permission, {"QueueUrl": "dead"}),
     ]:

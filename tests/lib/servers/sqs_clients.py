@@ -59,7 +59,7 @@ def _session() -> Any:
 
 
 def sqs_client(endpoint: str, key_id: str = "test", secret: str = "test", ca: Path | None = None,
-               attempts: int = 5, new_session: Callable[[], Any] | None = None) -> Any:
+               attempts: int = 5, new_session: Callable[[], Any] | None = None, service: str = "sqs") -> Any:
     """A boto3 client. It does not validate parameters, so that the server's checks can be tested."""
     assert urlsplit(endpoint).hostname in ("127.0.0.1", "localhost"), endpoint
     # Debian's awscli installs awscrt, with which the SDK would sign in native code.
@@ -68,7 +68,7 @@ def sqs_client(endpoint: str, key_id: str = "test", secret: str = "test", ca: Pa
         session = new_session() if new_session else session
         config = importlib.import_module("botocore.config").Config(
             retries={"total_max_attempts": attempts}, proxies={}, parameter_validation=False, read_timeout=120)
-        return session.client("sqs", endpoint_url=endpoint, region_name=REGION, aws_access_key_id=key_id,
+        return session.client(service, endpoint_url=endpoint, region_name=REGION, aws_access_key_id=key_id,
                               aws_secret_access_key=secret, verify=str(ca) if ca else None, config=config)
 
 

@@ -20,3 +20,6 @@ class SqsCluster(TestCluster):
 
     def sqs(self, broker: str = "broker1") -> Any:
         return sqs_client(self.endpoint(broker))
+
+    def sns(self, broker: str = "broker1") -> Any:
+        return sqs_client(self.endpoint(broker), service="sns")
