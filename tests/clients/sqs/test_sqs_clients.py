@@ -1,4 +1,4 @@
-"""Real clients of SQS, with an access key, through HAProxy and nginx with TLS, at three brokers."""
+"""Real clients of SQS and SNS, with an access key, through HAProxy and nginx with TLS, at three brokers."""
 
 import contextlib
 import itertools
@@ -20,6 +20,7 @@ from servers.apache_kafka import JVM, jars
 from servers.http_api import HttpApi
 from servers.https_cluster import HttpsApiCluster
 from servers.proxies import PROXIES, proxy_command
+from servers.sns_clients import RAW, string_attributes, subscribe, topic_arn
 from servers.sqs_clients import REGION, attributes, bodies, counts, receive, sdk_environment, sqs_client, tags
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(1200)]
@@ -68,7 +69,8 @@ def service(request, tmp_path, spawn):
                                            "AWS_ACCESS_KEY_ID": key_id, "AWS_SECRET_ACCESS_KEY": secret,
                                            "AWS_CA_BUNDLE": str(cluster.ca), "NODE_EXTRA_CA_CERTS": str(cluster.ca),
                                            "BROKER_URL": f"sqs://{key_id}:{secret}@{address}"}
-        yield SimpleNamespace(cluster=cluster, sqs=sqs, api=api, endpoint=api.url, environment=environment)
+        sns = sqs_client(api.url, key_id, secret, cluster.ca, attempts=10, service="sns")
+        yield SimpleNamespace(cluster=cluster, sqs=sqs, sns=sns, api=api, endpoint=api.url, environment=environment)
 
 
 class Application:
@@ -114,10 +116,12 @@ class Celery(Application):
 
 
 class Spring(Application):
+    main = "SpringTasks"
+
     def prepare(self, groups):
         """The application gets its endpoint, region and keys, so it looks nothing up."""
         libraries, classes, trusted = jars("spring-sqs"), built("sqs/java"), self.folder / "trusted.p12"
-        run("javac", "-proc:none", "-d", classes, "-cp", libraries, HERE / "SpringTasks.java")
+        run("javac", "-proc:none", "-d", classes, "-cp", libraries, HERE / f"{self.main}.java")
         run("keytool", "-importcert", "-noprompt", "-file", self.service.cluster.ca, "-keystore", trusted,
             "-storepass", PASSWORD)
         properties = {"spring.cloud.aws.endpoint": self.service.endpoint, "spring.cloud.aws.region.static": REGION,
@@ -126,8 +130,37 @@ class Spring(Application):
                       "aws.disableEc2Metadata": "true",
                       "javax.net.ssl.trustStore": trusted, "javax.net.ssl.trustStorePassword": PASSWORD}
         program = ("java", *JVM, *(f"-D{name}={value}" for name, value in properties.items()),
-                   "-cp", f"{classes}:{libraries}", "SpringTasks")
+                   "-cp", f"{classes}:{libraries}", self.main)
         return "spring.fifo", program, program
+
+
+class KombuFanout(Application):
+    def prepare(self, _groups):
+        program = (pinned.python(HERE), HERE / "kombu_fanout.py")
+        return "finished", program, program
+
+
+class SpringTopic(Spring):
+    main = "SpringTopic"
+
+    def prepare(self, groups):
+        """Spring creates topics and queues, but no subscriptions."""
+        self.service.sns.create_topic(Name="events")
+        for queue, wanted in (("finished", {}), ("copied", RAW)):
+            self.service.sqs.create_queue(QueueName=queue)
+            subscribe(self.service.sns, "events", queue, **wanted)
+        return "finished", *super().prepare(groups)[1:]
+
+
+@pytest.mark.parametrize("framework", [KombuFanout, SpringTopic])
+@pytest.mark.parametrize("service", ["haproxy"], indirect=True)
+def test_both_queues_of_a_topic_get_every_task_through_kills_of_brokers(service, spawn, tmp_path, framework):
+    tasks, application = 300, framework(service, spawn, tmp_path, visibility_s=15)
+    eventually("both queues subscribe", lambda: len(service.sns.list_subscriptions()["Subscriptions"]) == 2, PATIENCE_S)
+    application.work_through(lambda broker: broker.kill(), tasks)
+    for name in ("finished", "copied"):
+        eventually(f"{name} has all", lambda name=name: set(application.runs(name)) == set(range(tasks)), PATIENCE_S)
+        print(f"repeated runs in {name}: {len(application.runs(name)) - tasks}")
 
 
 def test_celery_runs_no_task_twice_through_a_rolling_restart(service, spawn, tmp_path):
@@ -252,19 +285,37 @@ def test_symfony_messenger_creates_and_works_a_queue(service):
         "handled": ["<größe> & \r\n", "delayed"], "left": 0}
 
 
-@pytest.mark.timeout(2400)
-@pytest.mark.parametrize("service", ["haproxy"], indirect=True)
-def test_opentofu_applies_changes_and_destroys_queues_without_drift(service, tmp_path):
+def opentofu(service, tmp_path, configuration):
     """The provider is slow to start, and polls for 25 s after a change of a queue, and 2 min after a deletion."""
     if not (OPENTOFU / "bin/tofu").exists():
         pytest.skip("micromamba is missing, which installs OpenTofu")
-    shutil.copy(HERE / "queues.tf", tmp_path)
+    shutil.copy(HERE / configuration, tmp_path)
     service.environment |= {"HOME": str(tmp_path), "TF_VAR_endpoint": service.endpoint}
 
     def tofu(*words):
         return output_of(service, OPENTOFU / "bin/tofu", f"-chdir={tmp_path}", *words, "-no-color", timeout=1200)
 
     tofu("init", f"-plugin-dir={OPENTOFU / 'plugins'}")
+    return tofu
+
+
+@pytest.mark.timeout(2400)
+@pytest.mark.parametrize("service", ["haproxy"], indirect=True)
+def test_opentofu_applies_a_topic_with_two_filtered_queues_without_drift(service, tmp_path):
+    tofu = opentofu(service, tmp_path, "topics.tf")
+    tofu("apply", "-auto-approve")
+    assert "No changes." in tofu("plan")
+    small, large = (json.dumps({"order": {"total": total}}) for total in (5, 500))
+    for text, kind in ((small, "paid"), (large, "open"), (small, "paid")):
+        service.sns.publish(TopicArn=topic_arn("orders"), Message=text, MessageAttributes=string_attributes(kind=kind))
+    assert bodies(receive(service.sqs, "paid", 2)) == [small, small]
+    assert json.loads(receive(service.sqs, "large")[0]["Body"])["Message"] == large
+
+
+@pytest.mark.timeout(2400)
+@pytest.mark.parametrize("service", ["haproxy"], indirect=True)
+def test_opentofu_applies_changes_and_destroys_queues_without_drift(service, tmp_path):
+    tofu = opentofu(service, tmp_path, "queues.tf")
     for receives, wanted in ((3, {"team": "billing", "old": "yes"}), (5, {"team": "shop", "cost center": "a/b"})):
         service.environment |= {"TF_VAR_receives": str(receives), "TF_VAR_tags": json.dumps(wanted)}
         tofu("apply", "-auto-approve")

@@ -171,7 +171,7 @@ struct sim_http *sim_http_start(struct flotilla *f, const struct sim_http_reques
     h->protocol = q->sqs_operation != NULL ? &sqs_protocol : &rest_protocol;
     arena_init(&h->arena, SIZE_MAX);
     h->headers = arena_printf(&h->arena, "%s\nHost: localhost\n", text_or(h, q->headers, ""));
-    if (q->sqs_operation != NULL)
+    if (q->sqs_operation != NULL && q->sqs_operation[0] != '\0')
         h->headers =
             arena_printf(&h->arena,
                          "%sX-Amz-Target: AmazonSQS.%s\nContent-Type: application/x-amz-json-1.0\n",

@@ -18,7 +18,7 @@ struct sim_http;
 /* Everything is copied. */
 struct sim_http_request {
     int broker;                /* n of BROKER(n) */
-    const char *sqs_operation; /* such as "SendMessage"; NULL for the REST routes */
+    const char *sqs_operation; /* such as "SendMessage"; "" for a form; NULL for REST */
     const char *method;        /* NULL: POST if there is a body, otherwise GET */
     const char *target;        /* NULL: "/" */
     const char *headers;       /* lines of "Name: value"; may be NULL */
