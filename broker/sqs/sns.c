@@ -57,7 +57,8 @@ enum { ARN_ELEMENTS = 6 };
 static size_t split_arn(struct slice arn, struct slice out[ARN_ELEMENTS])
 {
     size_t n = 0;
-    for (const uint8_t *colon; n + 1 < ARN_ELEMENTS && (colon = memchr(arn.at, ':', arn.n)) != NULL;) {
+    for (const uint8_t *colon;
+         n + 1 < ARN_ELEMENTS && (colon = memchr(arn.at, ':', arn.n)) != NULL;) {
         out[n++] = slice_take(&arn, (size_t)(colon - arn.at));
         arn = slice_after(arn, 1);
     }
@@ -93,8 +94,8 @@ bool sns_parse_arn(struct sqs_request *r, const char *parameter, struct slice *r
 bool sns_set_topic(struct sqs_request *r, struct slice name)
 {
     if (name.n > LIMIT_SNS_TOPIC_NAME || !topic_name_is_valid(name)) return false;
-    sqs_request_set_name(
-        r, slice_of_text(arena_printf(&r->arena, "%.*s" SNS_TOPIC_SUFFIX, SQS_QUOTE(name))));
+    sqs_request_set_name(r, slice_of_text(
+                                arena_printf(&r->arena, "%.*s" SNS_TOPIC_SUFFIX, SQS_QUOTE(name))));
     return true;
 }
 
@@ -114,8 +115,8 @@ bool sns_fail_unsupported(struct sqs_error *e, const char *feature, const char *
 bool sns_page_open(struct sqs_request *r, const char *name, struct sns_page *page)
 {
     struct slice token = sns_parameter(r->in, "NextToken");
-    *page = (struct sns_page){ .after = sqs_text_from_base64(&r->arena, token),
-                               .items = json_array() };
+    *page =
+        (struct sns_page){ .after = sqs_text_from_base64(&r->arena, token), .items = json_array() };
     json_object_set_new(r->out, name, page->items);
     return token.n == 0 || !slice_is_null(page->after) || sns_fail(&r->error, "NextToken");
 }
@@ -154,8 +155,8 @@ static bool fail_action(struct sqs_request *r, struct slice action)
         if (strstr((const char *)action.at, unsupported[i].part) != NULL)
             return sqs_fail(&r->error, SQS_INVALID_ACTION, "Flotilla does not support %s.",
                             unsupported[i].feature);
-    return sqs_fail(&r->error, SQS_INVALID_ACTION, "The action %.*s is not valid for this endpoint.",
-                    SQS_QUOTE(action));
+    return sqs_fail(&r->error, SQS_INVALID_ACTION,
+                    "The action %.*s is not valid for this endpoint.", SQS_QUOTE(action));
 }
 
 /* Publish also takes the topic as its TargetArn. */

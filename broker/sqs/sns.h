@@ -61,7 +61,5 @@ void sns_page_close(struct sqs_request *r, const struct sns_page *page);
 bool sns_is_topic(const struct cluster_topic *t);
 /* Fails unless the broker knows all topics. */
 bool sns_check_metadata(struct sqs_request *r);
-/* The number of queues that the request's topic feeds. */
-size_t sns_count_subscriptions(struct sqs_request *r);
 
 #endif

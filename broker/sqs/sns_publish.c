@@ -90,7 +90,8 @@ static bool parse_attributes(struct sqs_request *r, const json_t *in, size_t ind
     json_object_foreach(all, name, value)
     {
         struct sqs_attribute *x = &m->attributes[m->attributes_n++];
-        *x = (struct sqs_attribute){ slice_of_text(name), .type = sns_parameter(value, "DataType") };
+        *x =
+            (struct sqs_attribute){ slice_of_text(name), .type = sns_parameter(value, "DataType") };
         if (slice_is_null(x->type)) return fail_no_type(r, index, name);
         if (!check_name(x->name, &r->error) || !parse_value(value, &r->arena, x, &r->error))
             return false;
@@ -107,7 +108,8 @@ static bool select_variant(struct sqs_request *r, struct slice structure, struct
     if (structure.n == 0) return true;
     if (!slice_equal_text(structure, "json")) return sns_fail(&r->error, "MessageStructure");
     json_t *variants = json_loadb((const char *)m->body.at, m->body.n, JSON_ALLOW_NUL, NULL);
-    struct slice fallback = sns_parameter(variants, "default"), own = sns_parameter(variants, "sqs");
+    struct slice fallback = sns_parameter(variants, "default"),
+                 own = sns_parameter(variants, "sqs");
     const char *fault = !json_is_object(variants) ? "JSON message body failed to parse"
                         : slice_is_null(fallback) ? "No default entry in JSON message body"
                                                   : NULL;
@@ -140,7 +142,8 @@ static bool fits_into_envelope(struct slice body)
     if (body.n <= CONTROLS_MAX) return true;
     size_t controls = 0;
     for (size_t i = 0; i < body.n; i++)
-        controls += body.at[i] < ' ' && body.at[i] != '\n' && body.at[i] != '\r' && body.at[i] != '\t';
+        controls +=
+            body.at[i] < ' ' && body.at[i] != '\n' && body.at[i] != '\r' && body.at[i] != '\t';
     return controls <= CONTROLS_MAX;
 }
 
@@ -170,7 +173,8 @@ static bool parse(struct sqs_request *r, struct sqs_batch *batch, struct sqs_mes
                               "The length of all the messages put together is more than the limit.")
                    : sns_fail(&r->error, "Message too long");
     for (size_t i = 0; i < batch->n; i++) {
-        if (!select_variant(r, sns_parameter(batch->entries[i].in, "MessageStructure"), &messages[i]))
+        if (!select_variant(r, sns_parameter(batch->entries[i].in, "MessageStructure"),
+                            &messages[i]))
             return false;
         if (!fits_into_envelope(messages[i].body))
             return sns_fail(&r->error, "Message too long, with its control characters escaped");
@@ -183,9 +187,10 @@ static bool check_ids(struct sqs_request *r, const struct sqs_message *m)
     bool has_id = !slice_is_null(m->deduplication_id);
     if (!sqs_request_is_fifo(r))
         return !has_id ||
-               sns_fail(&r->error,
-                        "MessageDeduplicationId Reason: The request includes MessageDeduplicationId "
-                        "parameter that is not valid for this topic type");
+               sns_fail(
+                   &r->error,
+                   "MessageDeduplicationId Reason: The request includes MessageDeduplicationId "
+                   "parameter that is not valid for this topic type");
     if (slice_is_null(m->group_id))
         return sns_fail(&r->error, "The MessageGroupId parameter is required for FIFO topics");
     return has_id || r->queue.attributes.flags[SQS_HAS_CONTENT_IDS] ||

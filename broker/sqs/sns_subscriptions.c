@@ -10,6 +10,7 @@
  * closes it later. Unsubscribe undoes step 4 and then step 3. */
 #include <stdio.h>
 
+#include "broker/metadata/cluster_subscriptions.h"
 #include "broker/sqs/sns.h"
 #include "broker/sqs/sqs_admin.h"
 #include "broker/sqs/sqs_text.h"
@@ -38,65 +39,45 @@ struct subject {
 
 /* ---- the metadata ---- */
 
-static struct slice list_of(const struct cluster_topic *t)
+static bool has_id(const char *queue, struct slice topic, struct slice id)
 {
-    return slice_of_text(sqs_topic_setting(t, TOPIC_QUEUE_SUBSCRIPTIONS));
+    char text[UUID_HEX_SIZE];
+    return slice_equal_text(id,
+                            uuid_to_hex(subscription_id(slice_of_text(queue), topic).bytes, text));
 }
 
-/* They live in the request's arena. */
-static struct subscriptions subscriptions_of(struct sqs_request *r, const struct cluster_topic *t)
+/* NULL if the queue, which may be NULL, has none. It outlasts the step. */
+static const struct subscription *
+subscription_of(struct sqs_request *r, const struct cluster_topic *queue, struct slice topic)
 {
     struct subscriptions all;
-    subscriptions_parse(arena_slice(&r->arena, list_of(t)), &r->arena, &all, NULL);
-    return all;
-}
-
-static struct slice id_of(struct sqs_request *r, const char *queue, struct slice topic)
-{
-    return sqs_text_of_uuid(&r->arena, subscription_id(slice_of_text(queue), topic));
-}
-
-struct search {
-    struct sqs_request *request;
-    struct subject *subject; /* NULL to count only */
-    size_t found;
-};
-
-static void search_queue(void *arg, const struct cluster_topic *t)
-{
-    struct search *s = arg;
-    struct sqs_request *r = s->request;
-    struct slice topic = slice_of_text(r->name);
-    if (!sqs_topic_is_queue(t) || !subscriptions_have(list_of(t), topic)) return;
-    s->found++;
-    if (s->subject != NULL && slice_equal(id_of(r, t->name, topic), s->subject->id))
-        s->subject->queue = arena_text(&r->arena, slice_of_text(t->name));
-}
-
-size_t sns_count_subscriptions(struct sqs_request *r)
-{
-    struct search s = { .request = r };
-    cluster_each_topic(exchange_cluster(r->exchange), search_queue, &s);
-    return s.found;
+    struct slice list = cluster_subscriptions_text(queue);
+    if (!subscriptions_have(list, topic)) return NULL;
+    subscriptions_parse(arena_slice(&r->arena, list), &r->arena, &all, NULL);
+    return subscriptions_find(&all, topic);
 }
 
 static bool plan_look(struct sqs_request *r, void *arg)
 {
     struct subject *x = arg;
     const struct cluster *cluster = exchange_cluster(r->exchange);
-    if (x->queue == NULL) cluster_each_topic(cluster, search_queue, &(struct search){ r, x, 0 });
-    const struct cluster_topic *queue =
-        x->queue != NULL ? cluster_topic_by_name(cluster, slice_of_text(x->queue)) : NULL;
-    struct subscriptions all = queue != NULL ? subscriptions_of(r, queue) : (struct subscriptions){ 0 };
-    const struct subscription *s = subscriptions_find(&all, slice_of_text(r->name));
+    struct slice topic = slice_of_text(r->name);
+    struct topic_matches queues = cluster_subscribers_of(cluster, r->name);
+    for (size_t i = 0; x->queue == NULL && i < queues.n; i++)
+        if (has_id(queues.at[i]->name, topic, x->id))
+            x->queue = arena_text(&r->arena, slice_of_text(queues.at[i]->name));
+    const struct subscription *s =
+        x->queue != NULL
+            ? subscription_of(r, cluster_topic_by_name(cluster, slice_of_text(x->queue)), topic)
+            : NULL;
     x->is_shown = s != NULL;
     if (s != NULL) x->shown = *s;
     return x->is_shown || sns_check_metadata(r);
 }
 
 /* Looks until the metadata is as expected, or for about that long. */
-static bool look(struct sqs_request *r, struct subject *x, bool (*is_expected)(const struct subject *x),
-                 uint32_t timeout_ms)
+static bool look(struct sqs_request *r, struct subject *x,
+                 bool (*is_expected)(const struct subject *x), uint32_t timeout_ms)
 {
     enum { POLL_MS = 25 };
     for (uint32_t waited_ms = 0;; waited_ms += POLL_MS) {
@@ -118,7 +99,8 @@ static bool shows_none(const struct subject *x)
 
 static bool shows_change(const struct subject *x)
 {
-    return x->is_shown && (subscription_differences(&x->shown, &x->change.to) & x->change.named) == 0;
+    return x->is_shown &&
+           (subscription_differences(&x->shown, &x->change.to) & x->change.named) == 0;
 }
 
 /* Lets the client read its own change from this broker, like sqs_admin_await. */
@@ -225,7 +207,9 @@ static bool plan_change(struct sqs_request *r, void *arg)
 {
     struct subject *x = arg;
     x->change.to.topic = slice_of_text(r->name);
-    x->is_topic_crowded = !r->queue.is_mirrored && sns_count_subscriptions(r) > LIMIT_SUBSCRIPTIONS_PER_TOPIC / 2;
+    x->is_topic_crowded =
+        !r->queue.is_mirrored && cluster_subscribers_of(exchange_cluster(r->exchange), r->name).n >
+                                     LIMIT_SUBSCRIPTIONS_PER_TOPIC / 2;
     sqs_call_change_subscriptions(r, x->queue, TOPIC_LIST_APPEND,
                                   subscription_change_text(&x->change, &r->arena), x->mode);
     return authorize_feed(r, x);
@@ -343,7 +327,8 @@ static bool plan_probe(struct sqs_request *r, void *arg)
     const struct subscription_change nothing = { .to.topic = slice_of_text(r->name),
                                                  .must_exist = true };
     sqs_call_change_subscriptions(r, x->queue, TOPIC_LIST_APPEND,
-                                  subscription_change_text(&nothing, &r->arena), SQS_CHANGE_FOR_REAL);
+                                  subscription_change_text(&nothing, &r->arena),
+                                  SQS_CHANGE_FOR_REAL);
     return authorize_feed(r, x);
 }
 
@@ -399,9 +384,11 @@ static struct slice topic_arn_of(struct sqs_request *r, const struct subscriptio
 static void print_arn(struct sqs_request *r, const char *queue, const struct subscription *s,
                       json_t *out)
 {
-    struct slice topic = topic_arn_of(r, s), id = id_of(r, queue, s->topic);
+    struct slice topic = topic_arn_of(r, s);
+    struct slice id = sqs_text_of_uuid(&r->arena, subscription_id(slice_of_text(queue), s->topic));
     json_object_set_new(out, "SubscriptionArn",
-                        json_sprintf("%.*s:%.*s", (int)topic.n, (const char *)topic.at, SQS_QUOTE(id)));
+                        json_sprintf("%.*s:%.*s", (int)topic.n, (const char *)topic.at,
+                                     SQS_QUOTE(id)));
 }
 
 bool sns_subscribe(struct sqs_request *r)
@@ -426,7 +413,8 @@ static json_t *print_summary(struct sqs_request *r, const char *queue, const str
     if (s->queue_arn.n > 0)
         sqs_json_set_text(out, "Endpoint", s->queue_arn);
     else
-        json_object_set_new(out, "Endpoint", json_sprintf("%s%s", sqs_request_arn_prefix(r), queue));
+        json_object_set_new(out, "Endpoint",
+                            json_sprintf("%s%s", sqs_request_arn_prefix(r), queue));
     return out;
 }
 
@@ -478,16 +466,16 @@ static void list_queue(void *arg, const struct cluster_topic *t)
 {
     struct listing *l = arg;
     struct sqs_request *r = l->request;
-    if (l->page.has_more || !sqs_topic_is_queue(t)) return;
+    if (l->page.has_more) return;
     struct subscriptions all = { 0 };
-    struct slice rest = list_of(t);
+    struct slice rest = cluster_subscriptions_text(t);
     for (struct slice topic; !l->page.has_more && subscriptions_next_topic(&rest, &topic);) {
         char key[2 * LIMIT_TOPIC_NAME + 2];
         snprintf(key, sizeof key, "%s %.*s", t->name, (int)topic.n, (const char *)topic.at);
         if (!is_listed(r, topic) || !may_describe(r, slice_of_text(t->name)) ||
             !sns_page_admit(r, &l->page, slice_of_text(key)))
             continue;
-        if (all.n == 0) all = subscriptions_of(r, t);
+        if (all.n == 0) subscriptions_parse(cluster_subscriptions_text(t), &r->arena, &all, NULL);
         const struct subscription *s = subscriptions_find(&all, topic);
         if (s != NULL) json_array_append_new(l->page.items, print_summary(r, t->name, s));
     }

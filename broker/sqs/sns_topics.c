@@ -2,6 +2,7 @@
  * of the controllers, so none can leave a topic half made. */
 #include <ctype.h>
 
+#include "broker/metadata/cluster_subscriptions.h"
 #include "broker/sqs/sns.h"
 #include "broker/sqs/sqs_admin.h"
 #include "broker/sqs/sqs_policy.h"
@@ -147,7 +148,8 @@ static bool plan_description(struct sqs_request *r, void *arg)
 {
     json_t *out = arg;
     const struct sqs_queue *topic = &r->queue;
-    sqs_json_set_number(out, "SubscriptionsConfirmed", (int64_t)sns_count_subscriptions(r));
+    sqs_json_set_number(out, "SubscriptionsConfirmed",
+                        (int64_t)cluster_subscribers_of(exchange_cluster(r->exchange), r->name).n);
     for (size_t i = 0; i < FLAGS && sqs_request_is_fifo(r); i++)
         sqs_json_set_text(out, flags[i].name,
                           slice_of_text(topic->attributes.flags[i] ? flags[i].on : flags[i].off));
@@ -162,9 +164,9 @@ static bool plan_description(struct sqs_request *r, void *arg)
 
 bool sns_get_topic_attributes(struct sqs_request *r)
 {
-    json_t *out = json_pack("{s:O,s:s,s:s,s:s}", "TopicArn", json_object_get(r->in, "TopicArn"),
-                            "Owner", SQS_ACCOUNT, "SubscriptionsPending", "0",
-                            "SubscriptionsDeleted", "0");
+    json_t *out =
+        json_pack("{s:O,s:s,s:s,s:s}", "TopicArn", json_object_get(r->in, "TopicArn"), "Owner",
+                  SQS_ACCOUNT, "SubscriptionsPending", "0", "SubscriptionsDeleted", "0");
     json_object_set_new(r->out, "Attributes", out);
     for (size_t i = 0; i < sizeof unsupported / sizeof *unsupported; i++)
         if (unsupported[i].off[0] != '\0')
@@ -183,7 +185,8 @@ static bool convert_tags(struct sqs_request *r)
         struct slice key = sns_parameter(json_array_get(list, i), "Key");
         json_t *value = json_object_get(json_array_get(list, i), "Value");
         /* The check of the tag refuses an empty key. */
-        json_object_set_new(map, key.n > 0 && !slice_contains(key, '\0') ? (const char *)key.at : "",
+        json_object_set_new(map,
+                            key.n > 0 && !slice_contains(key, '\0') ? (const char *)key.at : "",
                             value != NULL ? json_incref(value) : json_string(""));
     }
     json_object_set_new(r->in, "Tags", map);
@@ -335,7 +338,8 @@ static void list_topic(void *arg, const struct cluster_topic *t)
         !exchange_may_quietly(r->exchange, ACL_OP_DESCRIBE, ACL_RESOURCE_TOPIC, name))
         return;
     if (sns_page_admit(r, &l->page, name))
-        json_array_append_new(l->page.items, json_pack("{s:s}", "TopicArn", sns_topic_arn(r, name)));
+        json_array_append_new(l->page.items,
+                              json_pack("{s:s}", "TopicArn", sns_topic_arn(r, name)));
 }
 
 static bool plan_listing(struct sqs_request *r, void *listing)

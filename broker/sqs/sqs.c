@@ -99,7 +99,8 @@ static void respond_json(struct exchange *x, int status, const json_t *body)
     exchange_add_header(x, "x-amzn-RequestId", request_id(x, id));
 }
 
-static void respond_xml(struct exchange *x, enum sqs_service service, int status, const char *root, json_t *take_body)
+static void respond_xml(struct exchange *x, enum sqs_service service, int status, const char *root,
+                        json_t *take_body)
 {
     char id[EXCHANGE_HEADER_VALUE_SIZE];
     size_t size_bytes;
@@ -108,7 +109,9 @@ static void respond_xml(struct exchange *x, enum sqs_service service, int status
         json_object_set_new(take_body, "ResponseMetadata", identified);
     else
         json_object_update_new(take_body, identified);
-    char *text = service == SERVICE_SNS ? sns_print_xml(root, take_body, &size_bytes) : sqs_print_xml(root, status == 200 ? x->operation : "", take_body, &size_bytes);
+    char *text = service == SERVICE_SNS ? sns_print_xml(root, take_body, &size_bytes)
+                                        : sqs_print_xml(root, status == 200 ? x->operation : "",
+                                                        take_body, &size_bytes);
     json_decref(take_body);
     exchange_respond(x, status, "text/xml; charset=utf-8", text, size_bytes);
     exchange_add_header(x, "x-amzn-RequestId", id);
@@ -134,7 +137,8 @@ static void respond_error(struct exchange *x, enum sqs_service service, const st
                 : sqs_error_message(e);
         respond_xml(x, service, type.http_status, "ErrorResponse",
                     json_pack("{s:{s:s,s:s,s:o,s:s*}}", "Error", "Type", fault, "Code",
-                              type.query_code, "Message", message, "Detail", service == SERVICE_SQS ? "" : NULL));
+                              type.query_code, "Message", message, "Detail",
+                              service == SERVICE_SQS ? "" : NULL));
         return;
     }
     char query_error[EXCHANGE_HEADER_VALUE_SIZE];

@@ -232,7 +232,8 @@ static void load_flags(const struct cluster_topic *topic, bool out[SQS_FLAGS])
 {
     /* Until it is a queue, a topic that CreateQueue has begun may lack the role. */
     out[SQS_IS_FIFO] =
-        topic->config.role.deduplicates && (topic->config.role.kind == TOPIC_SNS || topic_name_has_fifo_suffix(slice_of_text(topic->name)));
+        topic->config.role.deduplicates && (topic->config.role.kind == TOPIC_SNS ||
+                                            topic_name_has_fifo_suffix(slice_of_text(topic->name)));
     for (enum sqs_flag i = SQS_IS_FIFO + 1; out[SQS_IS_FIFO] && i < SQS_FLAGS; i++)
         out[i] = slice_equal_text(slice_of_text(sqs_topic_setting(topic, flags[i].setting)),
                                   flags[i].on);
@@ -384,7 +385,8 @@ const char *sqs_attributes_difference(const struct sqs_attributes *wanted,
         if (wanted->has_flag[i] && wanted->flags[i] != current->flags[i]) return flags[i].name;
     if (wanted->has_redrive && !sqs_redrive_equal(&wanted->redrive, &current->redrive))
         return REDRIVE_POLICY;
-    if (wanted->has_policy && !sqs_json_texts_equal(wanted->policy, current->policy)) return SQS_POLICY;
+    if (wanted->has_policy && !sqs_json_texts_equal(wanted->policy, current->policy))
+        return SQS_POLICY;
     return NULL;
 }
 

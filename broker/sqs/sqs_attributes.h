@@ -36,7 +36,8 @@ struct sqs_attributes {
     int64_t numbers[SQS_NUMBERS];
     bool flags[SQS_FLAGS];
     struct sqs_redrive redrive;
-    const char *policy; /* NULL: none. sqs_attributes_load leaves it to its caller, who copies it. */
+    const char
+        *policy; /* NULL: none. sqs_attributes_load leaves it to its caller, who copies it. */
     /* Those that a request names. */
     bool has_number[SQS_NUMBERS], has_flag[SQS_FLAGS], has_redrive, has_policy;
     bool removes_period; /* its MessageRetentionPeriod is empty */

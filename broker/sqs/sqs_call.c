@@ -171,14 +171,17 @@ void sqs_call_delete_topics(struct sqs_request *r)
     if (!uuid_is_zero(r->queue.topic_id)) topics[n++].topic_id = r->queue.topic_id;
     struct delete_topics_request request = { .topics = { topics, .n = n },
                                              .timeout_ms = TIMEOUT_MS };
-    add(r, r->service == SERVICE_SNS ? "delete the topic" : "delete the queue's topics", API_DELETE_TOPICS, 6, KEEP(r, request));
+    add(r, r->service == SERVICE_SNS ? "delete the topic" : "delete the queue's topics",
+        API_DELETE_TOPICS, 6, KEEP(r, request));
 }
 
 enum operation { OPERATION_SET, OPERATION_DELETE, OPERATION_APPEND, OPERATION_SUBTRACT };
 
 /* `operation` applies to the settings whose value is not null. */
-static struct incremental_alter_configs_request *alter(struct sqs_request *r, enum config_resource_type type, const char *name,
-                  enum operation operation, const struct sqs_settings *settings)
+static struct incremental_alter_configs_request *alter(struct sqs_request *r,
+                                                       enum config_resource_type type,
+                                                       const char *name, enum operation operation,
+                                                       const struct sqs_settings *settings)
 {
     struct incremental_alter_configs_config *configs =
         arena_array(&r->arena, settings->n, sizeof *configs);
@@ -209,12 +212,15 @@ void sqs_call_alter_group(struct sqs_request *r, const struct sqs_settings *sett
     alter(r, CONFIG_RESOURCE_GROUP, r->queue.group, OPERATION_SET, settings);
 }
 
-static struct incremental_alter_configs_request *change_list(struct sqs_request *r, const char *topic, const char *name, enum topic_list_change change, const char *items)
+static struct incremental_alter_configs_request *change_list(struct sqs_request *r,
+                                                             const char *topic, const char *name,
+                                                             enum topic_list_change change,
+                                                             const char *items)
 {
     struct sqs_settings settings = { .n = 0 };
     sqs_settings_add(&settings, name, items);
     return alter(r, CONFIG_RESOURCE_TOPIC, topic,
-          change == TOPIC_LIST_APPEND ? OPERATION_APPEND : OPERATION_SUBTRACT, &settings);
+                 change == TOPIC_LIST_APPEND ? OPERATION_APPEND : OPERATION_SUBTRACT, &settings);
 }
 
 void sqs_call_change_tags(struct sqs_request *r, enum topic_list_change change, const char *items)
@@ -428,8 +434,9 @@ static bool run_step(struct run *run)
 /* Opening and closing a feed are idempotent, and the coordinator's metadata may be behind. */
 static bool should_repeat_feed(const struct sqs_call *call)
 {
-    return call->error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS || call->error == KAFKA_NOT_COORDINATOR ||
-           call->error == KAFKA_COORDINATOR_NOT_AVAILABLE || call->error == KAFKA_REQUEST_TIMED_OUT ||
+    return call->error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS ||
+           call->error == KAFKA_NOT_COORDINATOR || call->error == KAFKA_COORDINATOR_NOT_AVAILABLE ||
+           call->error == KAFKA_REQUEST_TIMED_OUT ||
            call->error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
 }
 

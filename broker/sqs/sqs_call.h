@@ -9,7 +9,8 @@
 #include "proto/gen/queue.h"
 
 enum {
-    SQS_METADATA_LAG_MS = 250,   /* how long a request looks for what another broker may have created */
+    SQS_METADATA_LAG_MS =
+        250, /* how long a request looks for what another broker may have created */
     SQS_METADATA_WAIT_MS = 2000, /* how long it waits for a change that it knows to be committed */
 };
 

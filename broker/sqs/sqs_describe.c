@@ -110,7 +110,8 @@ static bool plan_counts(struct sqs_request *r, void *arg)
     choose_parts(r, d);
     /* As with tags, Describe suffices to learn that there is none. */
     bool names_policy = d->is_named[PART_POLICY] && r->queue.attributes.policy != NULL;
-    if ((d->is_named[PART_TOPIC_SETTINGS] || names_policy || (d->is_named[PART_VISIBILITY] && !may_receive(r))) &&
+    if ((d->is_named[PART_TOPIC_SETTINGS] || names_policy ||
+         (d->is_named[PART_VISIBILITY] && !may_receive(r))) &&
         !sqs_request_authorize(r, ACL_OP_DESCRIBE_CONFIGS, ACL_RESOURCE_TOPIC, r->name))
         return false;
     if (d->is_named[PART_REDRIVE] &&

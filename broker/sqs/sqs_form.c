@@ -157,8 +157,8 @@ static bool place(json_t *object, const struct collection *table, const struct p
     return fail_parameter(p, "is a field of something that has a value");
 }
 
-static bool place_all(json_t *object, const struct collection *table, struct slice form, size_t *count, struct arena *a,
-                      struct sqs_error *e)
+static bool place_all(json_t *object, const struct collection *table, struct slice form,
+                      size_t *count, struct arena *a, struct sqs_error *e)
 {
     while (form.n > 0) {
         struct slice value = take_part(&form, '&'), name = take_part(&value, '=');
@@ -219,7 +219,8 @@ static bool add_to_map(json_t *map, const struct collection *c, const json_t *it
 }
 
 /* SQS_FORM_DEPTH_MAX bounds the recursion. */
-static bool assemble(json_t *object, const struct collection *table, struct arena *a, struct sqs_error *e)
+static bool assemble(json_t *object, const struct collection *table, struct arena *a,
+                     struct sqs_error *e)
 {
     const char *member;
     json_t *child;
@@ -243,7 +244,8 @@ static bool assemble(json_t *object, const struct collection *table, struct aren
     return true;
 }
 
-static json_t *parse(const struct collection *table, struct slice query, struct slice body, struct arena *a, struct sqs_error *e)
+static json_t *parse(const struct collection *table, struct slice query, struct slice body,
+                     struct arena *a, struct sqs_error *e)
 {
     json_t *in = json_object();
     size_t count = 0;

@@ -22,7 +22,8 @@ const char *sqs_request_url_prefix(struct sqs_request *r)
     struct slice host = slice_of_text(exchange_header(r->exchange, "Host"));
     struct slice forwarded = slice_of_text(exchange_header(r->exchange, "X-Forwarded-Proto"));
     bool is_tls = r->exchange->request.is_tls || slice_equal_text(forwarded, "https");
-    if (host.n == 0 || host.n > LIMIT_ADDRESS || !sqs_text_is_valid(host)) return "/" SQS_ACCOUNT "/";
+    if (host.n == 0 || host.n > LIMIT_ADDRESS || !sqs_text_is_valid(host))
+        return "/" SQS_ACCOUNT "/";
     return arena_printf(&r->arena, "%s://%s/" SQS_ACCOUNT "/", is_tls ? "https" : "http",
                         (const char *)host.at);
 }
@@ -111,10 +112,9 @@ bool sqs_request_observe(struct sqs_request *r)
         return sqs_fail_kafka(&r->error, error, action, SLICE_NULL);
     struct sqs_queue *q = &r->queue;
     const struct sqs_queue earlier = *q;
-    *q = (struct sqs_queue){
-        .is_queue = error == KAFKA_NONE &&
-                    (is_sns ? t->config.role.kind == TOPIC_SNS : sqs_topic_is_queue(t))
-    };
+    *q = (struct sqs_queue){ .is_queue =
+                                 error == KAFKA_NONE && (is_sns ? t->config.role.kind == TOPIC_SNS
+                                                                : sqs_topic_is_queue(t)) };
     q->group = q->is_queue ? arena_text(&r->arena, slice_of_text(t->config.queue_group))
                            : arena_printf(&r->arena, "%s" SQS_GROUP_SUFFIX, r->name);
     if (!is_sns) observe_staging_topic(r);
@@ -122,8 +122,7 @@ bool sqs_request_observe(struct sqs_request *r)
 
     const struct cluster *cluster = exchange_cluster(r->exchange);
     if (!q->is_queue && cluster_is_incomplete(cluster))
-        return sqs_fail_kafka(&r->error, KAFKA_LEADER_NOT_AVAILABLE, action,
-                              SLICE_NULL);
+        return sqs_fail_kafka(&r->error, KAFKA_LEADER_NOT_AVAILABLE, action, SLICE_NULL);
     const char *creating = q->is_queue ? NULL : sqs_topic_setting(t, SQS_SETTING_CREATING);
     q->topic_id = t->topic_id;
     q->is_mirrored |= is_mirrored(t);

@@ -65,11 +65,11 @@ static bool check_fifo_ids(const struct sqs_request *r, const struct sqs_message
 }
 
 /* As at Amazon, an entry without its group or its deduplication id fails the whole request. */
-static bool check_fifo_batch(struct sqs_request *r, const struct sqs_batch *batch, const struct sqs_message *messages)
+static bool check_fifo_batch(struct sqs_request *r, const struct sqs_batch *batch,
+                             const struct sqs_message *messages)
 {
     for (size_t i = 0; r->is_batch && sqs_request_is_fifo(r) && i < batch->n; i++)
-        if (batch->entries[i].error.code == SQS_OK &&
-            !check_fifo_ids(r, &messages[i], &r->error))
+        if (batch->entries[i].error.code == SQS_OK && !check_fifo_ids(r, &messages[i], &r->error))
             return false;
     return true;
 }

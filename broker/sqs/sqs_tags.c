@@ -19,10 +19,9 @@ static const char *noun(const struct sqs_request *r)
 static bool check_count(struct sqs_request *r, size_t n)
 {
     return n <= QUEUE_TAGS_MAX ||
-           sqs_fail(
-               &r->error, SQS_TOO_MANY_TAGS,
-               "Too many tags added for %s. A %s can have %d, and a request can name as many.", noun(r), noun(r),
-               QUEUE_TAGS_MAX);
+           sqs_fail(&r->error, SQS_TOO_MANY_TAGS,
+                    "Too many tags added for %s. A %s can have %d, and a request can name as many.",
+                    noun(r), noun(r), QUEUE_TAGS_MAX);
 }
 
 static bool add(struct sqs_request *r, struct queue_tag tag, const char **list)

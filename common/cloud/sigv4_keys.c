@@ -42,7 +42,8 @@ bool sigv4_keys_verify(struct sigv4_keys *keys, const struct sigv4_claim *claim,
     ASSERT(claim->malformed == NULL);
     const struct sigv4_scope scope = { claim->time, claim->region, claim->service };
     /* An application that publishes and receives alternates between the two services. */
-    size_t hash = java_hash(slice_of_text(claim->key_id)) + java_hash(slice_of_text(claim->service));
+    size_t hash =
+        java_hash(slice_of_text(claim->key_id)) + java_hash(slice_of_text(claim->service));
     struct slot *slot = &keys->slots[hash % SLOTS];
     struct key_inputs inputs = { 0 };
     if (!slice_to_text(secret, inputs.secret, sizeof inputs.secret)) return false;

@@ -32,8 +32,8 @@ static void check_accepted(struct arena *arena, struct sigv4_received request,
     ASSERT(find_header(request.owner, "x-amz-target") == NULL ||
            strstr(find_header(request.owner, "authorization"), "x-amz-target") != NULL);
     ASSERT(strcmp(sigv4_time(arena, claim.time_ms), find_header(request.owner, "x-amz-date")) == 0);
-    sigv4_sign(&(struct sigv4_scope){ claim.time, claim.region, claim.service }, secret, claim.request_hash,
-               claim.signature);
+    sigv4_sign(&(struct sigv4_scope){ claim.time, claim.region, claim.service }, secret,
+               claim.request_hash, claim.signature);
     struct sigv4_keys *keys = sigv4_keys_new();
     ASSERT(sigv4_keys_verify(keys, &claim, secret));
     ASSERT(!sigv4_keys_verify(keys, &claim, slice_of_text("another")));

@@ -26,10 +26,9 @@ static int any_broker(void)
 
 static struct sim_http *start_form(int broker, const char *form)
 {
-    return sim_http_start(sns_cluster.f,
-                          &(struct sim_http_request){ .broker = broker,
-                                                      .sqs_operation = "",
-                                                      .body = slice_of_text(form) });
+    return sim_http_start(sns_cluster.f, &(struct sim_http_request){ .broker = broker,
+                                                                     .sqs_operation = "",
+                                                                     .body = slice_of_text(form) });
 }
 
 /* NULL if an SDK would retry. Any other error fails the test. */
@@ -92,8 +91,9 @@ static const char *publication(int number)
 /* Receives and deletes the next message. -1 if none arrives. */
 static int take_next(const char *queue)
 {
-    const char *xml = retry_form(
-        0, arena_printf(&sns_arena, "Action=ReceiveMessage&WaitTimeSeconds=20&QueueUrl=%s", queue));
+    const char *xml =
+        retry_form(0, arena_printf(&sns_arena,
+                                   "Action=ReceiveMessage&WaitTimeSeconds=20&QueueUrl=%s", queue));
     const char *body = element_of(xml, "<Body>");
     if (body == NULL) return -1;
     char *handle = arena_text(&sns_arena, slice_of_text(element_of(xml, "<ReceiptHandle>")));
@@ -113,8 +113,10 @@ static void begin_sns(uint64_t seed)
                                        .broker_sets = { "offsets.topic.num.partitions=1" } }));
     retry_form(0, SNS_FORM "CreateTopic&Name=t.fifo&Attributes.entry.1.key=FifoTopic&"
                            "Attributes.entry.1.value=true");
-    retry_form(0, "Action=CreateQueue&Attribute.Name=FifoQueue&Attribute.Value=true&QueueName=all.fifo");
-    retry_form(0, "Action=CreateQueue&Attribute.Name=FifoQueue&Attribute.Value=true&QueueName=odd.fifo");
+    retry_form(
+        0, "Action=CreateQueue&Attribute.Name=FifoQueue&Attribute.Value=true&QueueName=all.fifo");
+    retry_form(
+        0, "Action=CreateQueue&Attribute.Name=FifoQueue&Attribute.Value=true&QueueName=odd.fifo");
 }
 
 static void end_sns(void)

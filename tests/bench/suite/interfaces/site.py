@@ -10,6 +10,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
+from urllib.parse import urlencode
 
 import processes
 from cluster import ACCEPTS_ACLS, HOST, ClusterError, TestCluster, eventually, release_ports
@@ -110,7 +111,8 @@ class Site:
     def _request(self, port: int, method: str, path: str, body: object, headers: dict[str, str]) -> bytes:
         if port not in self._http:
             self._http[port] = http.client.HTTPConnection(HOST, port, timeout=TIMEOUT_S)
-        self._http[port].request(method, path, None if body is None else json.dumps(body).encode(), headers)
+        encoded = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
+        self._http[port].request(method, path, encoded, headers)
         response = self._http[port].getresponse()
         text = response.read()
         if response.status != 200:
@@ -126,6 +128,12 @@ class Site:
         if result.get("Failed"):
             raise ClusterError(f"{action} failed: {result['Failed'][0]}")
         return result
+
+    def sns(self, action: str, parameters: dict[str, str]) -> str:
+        """Takes the names of a form, and returns XML."""
+        form = urlencode({"Action": action, "Version": "2010-03-31", **parameters}).encode()
+        headers = {"Content-Type": "application/x-www-form-urlencoded"}
+        return self._request(http_api_of(self.cluster).port, "POST", "/", form, headers).decode()
 
     def registry(self, method: str, path: str, body: object = None) -> Any:
         return json.loads(self._request(registry_of(self.cluster, self.controller.number).port, method, path, body, {}))

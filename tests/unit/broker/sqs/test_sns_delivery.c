@@ -31,15 +31,17 @@ static struct sqs_message delivered_message(const struct record *original, struc
     d.offset = 7;
     d.topic_arn = slice_of_text("arn");
     struct record copy = sns_delivery_compose(original, &d, &delivery_arena);
-    return sqs_record_to_message(&copy, (struct sqs_record_place){ "q", .is_fifo = d.is_fifo_queue },
+    return sqs_record_to_message(&copy,
+                                 (struct sqs_record_place){ "q", .is_fifo = d.is_fifo_queue },
                                  &delivery_arena);
 }
 
 static bool record_matches(const char *policy, const struct record *r)
 {
-    return message_filter_matches(
-        message_filter_compile(slice_of_text(policy), FILTER_ON_ATTRIBUTES, &delivery_arena, NULL),
-        sns_delivery_filter_input(r, &delivery_arena));
+    return message_filter_matches(message_filter_compile(slice_of_text(policy),
+                                                         FILTER_ON_ATTRIBUTES, &delivery_arena,
+                                                         NULL),
+                                  sns_delivery_filter_input(r, &delivery_arena));
 }
 
 TEST(the_envelope_escapes_the_message_and_holds_its_attributes)
@@ -83,7 +85,9 @@ TEST(each_queue_gets_its_own_id_and_a_repeated_delivery_the_same)
 TEST(a_record_that_the_queue_cannot_hold_becomes_a_notice_in_its_group)
 {
     struct record r = published_record("job", true);
-    struct sns_delivery d = { .is_fifo_topic = true, .is_fifo_queue = true, .batch_bytes_max = 100 };
+    struct sns_delivery d = { .is_fifo_topic = true,
+                              .is_fifo_queue = true,
+                              .batch_bytes_max = 100 };
     struct sqs_message m = delivered_message(&r, d);
     assert_true(slice_has_suffix(m.body, "for the queue: topic=orders.sns partition=0 offset=7"));
     assert_true(slice_equal_text(m.group_id, "group"));
@@ -94,11 +98,15 @@ TEST(a_record_that_the_queue_cannot_hold_becomes_a_notice_in_its_group)
 
 TEST(a_producer_cannot_pass_a_record_off_as_a_dead_letter)
 {
-    static const char header[] = "\x24__dlq.errors.topic\x0c" "victim";
-    struct record r = { .value = slice_of_text("job"), .headers = slice_of_text(header), .headers_n = 1 };
+    static const char header[] = "\x24__dlq.errors.topic\x0c"
+                                 "victim";
+    struct record r = { .value = slice_of_text("job"),
+                        .headers = slice_of_text(header),
+                        .headers_n = 1 };
     arena_init(&delivery_arena, SIZE_MAX);
     assert_true(record_matches("{\"__dlq.errors.topic\":[\"victim\"]}", &r));
-    assert_int_equal(delivered_message(&r, (struct sns_delivery){ .is_raw = true }).source_queue.n, 0);
+    assert_int_equal(delivered_message(&r, (struct sns_delivery){ .is_raw = true }).source_queue.n,
+                     0);
     arena_close(&delivery_arena);
 }
 

@@ -26,7 +26,8 @@ static const char *draw_name(void)
 static json_t *draw_text(const char *alphabet)
 {
     char text[5] = "";
-    for (size_t i = 0, n = draw(sizeof text); i < n; i++) text[i] = alphabet[draw(strlen(alphabet))];
+    for (size_t i = 0, n = draw(sizeof text); i < n; i++)
+        text[i] = alphabet[draw(strlen(alphabet))];
     return json_string(text);
 }
 
@@ -120,7 +121,9 @@ static bool model_compares(json_t *terms, double x)
 {
     for (size_t i = 0; i < json_array_size(terms); i += 2) {
         double y = json_number_value(json_array_get(terms, i + 1));
-        if (strchr(json_string_value(json_array_get(terms, i)), x < y ? '<' : x > y ? '>' : '=') == NULL)
+        if (strchr(json_string_value(json_array_get(terms, i)), x < y   ? '<'
+                                                                : x > y ? '>'
+                                                                        : '=') == NULL)
             return false;
     }
     return true;
@@ -199,7 +202,8 @@ static void compare_with_model(uint64_t seed, size_t verdicts[2])
             message_filter_compile(slice_of_text(text), FILTER_ON_BODY, &model_arena, NULL);
         bool expected = model_matches(policy, "", pairs);
         if (f != NULL && message_filter_matches(f, input) != expected)
-            fail_msg("seed %d: the model says %d for %s on %s", (int)seed, expected, text, body_text);
+            fail_msg("seed %d: the model says %d for %s on %s", (int)seed, expected, text,
+                     body_text);
         verdicts[expected] += f != NULL;
         json_decref(policy);
     }

@@ -18,8 +18,9 @@ static bool verdict_of(const char *policy, const char *body, const struct filter
     struct arena a;
     struct err why;
     arena_init(&a, SIZE_MAX);
-    const struct message_filter *f = message_filter_compile(
-        with_quotes(policy, &a), body != NULL ? FILTER_ON_BODY : FILTER_ON_ATTRIBUTES, &a, &why);
+    const struct message_filter *f =
+        message_filter_compile(with_quotes(policy, &a),
+                               body != NULL ? FILTER_ON_BODY : FILTER_ON_ATTRIBUTES, &a, &why);
     if (f == NULL) fail_msg("%s: %s", policy, why.text);
     bool matches = message_filter_matches(
         f, filter_input_new(all, n, body != NULL ? with_quotes(body, &a) : SLICE_NULL, &a));
@@ -32,7 +33,8 @@ static bool body_matches(const char *policy, const char *body)
     return verdict_of(policy, body, NULL, 0);
 }
 
-static bool attribute_matches(const char *policy, const char *value, enum filter_attribute_type type)
+static bool attribute_matches(const char *policy, const char *value,
+                              enum filter_attribute_type type)
 {
     struct filter_attribute x = { slice_of_text("k"), slice_of_text(value), type };
     return verdict_of(policy, NULL, &x, 1);
@@ -84,7 +86,8 @@ TEST(periods_in_names_are_nesting_in_a_body_but_not_in_attributes)
     assert_true(body_matches("{'a.b':{'c':[1]}}", "{'a':{'b.c':1}}"));
     assert_true(body_matches("{'a':{'b':[1],'c':[2]}}", "{'a':[{'b':1},{'c':2}]}"));
     assert_false(body_matches("{'a.b':[1]}", "{'a':{'bb':1},'ab':1}"));
-    struct filter_attribute x = { slice_of_text("a.b"), slice_of_text("1"), FILTER_ATTRIBUTE_NUMBER };
+    struct filter_attribute x = { slice_of_text("a.b"), slice_of_text("1"),
+                                  FILTER_ATTRIBUTE_NUMBER };
     assert_true(verdict_of("{'a.b':[1]}", NULL, &x, 1));
     assert_false(verdict_of("{'a':[{'exists':true}]}", NULL, &x, 1));
 }
@@ -153,7 +156,9 @@ TEST(a_wildcard_reads_a_long_value_once)
     enum { BYTES = 1 << 20 };
     char *value = calloc(BYTES + 1, 1);
     memset(value, 'a', BYTES);
-    assert_false(attribute_matches("{'k':[{'wildcard':'*a*a*b'}]}", value, FILTER_ATTRIBUTE_STRING));
-    assert_false(attribute_matches("{'k':[{'wildcard':'*a*ab*'}]}", value, FILTER_ATTRIBUTE_STRING));
+    assert_false(
+        attribute_matches("{'k':[{'wildcard':'*a*a*b'}]}", value, FILTER_ATTRIBUTE_STRING));
+    assert_false(
+        attribute_matches("{'k':[{'wildcard':'*a*ab*'}]}", value, FILTER_ATTRIBUTE_STRING));
     free(value);
 }
