@@ -210,8 +210,11 @@ static bool plan_change(struct sqs_request *r, void *arg)
     x->is_topic_crowded =
         !r->queue.is_mirrored && cluster_subscribers_of(exchange_cluster(r->exchange), r->name).n >
                                      LIMIT_SUBSCRIPTIONS_PER_TOPIC / 2;
-    sqs_call_change_subscriptions(r, x->queue, TOPIC_LIST_APPEND,
-                                  subscription_change_text(&x->change, &r->arena), x->mode);
+    const char *item = subscription_change_text(&x->change, &r->arena);
+    if (strlen(item) > LIMIT_LONG_SETTING_BYTES)
+        return sns_fail(&r->error, "%sThe subscriptions of a queue can have at most %d bytes",
+                        x->reason_prefix, LIMIT_LONG_SETTING_BYTES);
+    sqs_call_change_subscriptions(r, x->queue, TOPIC_LIST_APPEND, item, x->mode);
     return authorize_feed(r, x);
 }
 

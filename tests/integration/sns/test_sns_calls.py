@@ -162,6 +162,7 @@ def test_a_queues_policy_reads_back_unless_it_denies(sqs):
     assert "Policy" not in attributes(sqs, "guarded")
 
 
+@pytest.mark.ci
 def test_listings_come_in_pages(sns, sqs):
     names = [f"page{number:03}" for number in range(101)]
     sqs.create_queue(QueueName="paged")

@@ -125,7 +125,7 @@ static void end_sns(void)
     arena_close(&sns_arena);
 }
 
-static void publish_through_crashes(uint64_t seed, void *unused)
+static void publish_through_crashes(void *unused, uint64_t seed)
 {
     begin_sns(seed);
     retry_form(0, publication(MESSAGES + 1));
