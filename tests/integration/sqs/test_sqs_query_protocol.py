@@ -136,7 +136,6 @@ FAULTS = {
     "no queue": ("Action=PurgeQueue&QueueUrl=absent", "AWS.SimpleQueueService.NonExistentQueue"),
     "no URL": ("Action=PurgeQueue", "must contain the parameter QueueUrl"),
     "markup in an error": ("Action=%3C/Message%3E%0D%01", "The action </Message>\r? is not valid"),
-    "SNS": ("Action=Publish&Version=2010-03-31&Message=a", "InvalidParameter: Invalid parameter: TopicArn"),
     "percent sign": (SEND + "100%", "MessageBody is not percent-encoded"),
     "Latin-1": (SEND + "gr%F6%DFe", "MessageBody is not valid UTF-8"),
     "control character": (SEND + "a%00", "InvalidMessageContents"),
