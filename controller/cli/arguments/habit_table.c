@@ -141,8 +141,7 @@ const struct habit_option habit_options[] = {
       "other users can read a command line; use --password-file FILE", HABIT_REFUSED },
     { NULL, "-J", NULL, "--json", HABIT_SUGGESTED }, /* the keys differ from kcat's */
     { NULL, "--dry", NULL, "--dry-run" },
-    { "topic/create", "-d --dry --dry-run --validate-only", NULL,
-      "this command has no preview; nothing was created", HABIT_REFUSED },
+    { "topic/create", "-d --validate-only", NULL, "--dry-run" },
     { "acl/delete", "-d", NULL, "--dry-run" },
     { "topic/config", "-d", NULL, "--dry-run" },
 

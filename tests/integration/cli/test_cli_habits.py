@@ -239,6 +239,7 @@ SUGGESTED = [
      shows("orders 0 0 5 2")),
     ("consume -t orders -c 2", "consume orders --count 2", prints("v0\nv1\n")),
     ("produce -t $T", "produce $T", written("", "a:1")),
+    ("topic create $T --validate-only", "topic create $T --dry-run", partitions(0)),
 ]
 
 # The line, a part of its error, and an effect that shows that nothing has changed.
@@ -258,7 +259,6 @@ REFUSED = [
     ("topic delete $T --bootstrap --yes", "--bootstrap needs a value", partitions(1, exists=True)),
     ("topics --create --topic --if-not-exists", "--topic needs a value", prints("")),
     ("topic create $T --replication-factor", "--replication-factor needs a value", partitions(0)),
-    ("topic create $T --dry", "no preview", partitions(0)),
     ("topic add-partitions $T --num 2", "flotilla topic grow TOPIC PARTITIONS", partitions(1, exists=True)),
     ("configs --describe --topic $T --add-config retention.ms=1", "unknown option",
      settings({"retention.ms": "9000000"})),

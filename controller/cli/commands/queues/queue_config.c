@@ -298,9 +298,12 @@ static bool confirm_expiry(struct cli *cli, const json_t *row)
 {
     int64_t period_ms = args_number(cli->args, "retention", INT64_MAX);
     int64_t age_ms = tree_number(row, "oldest_age_ms");
-    if (age_ms <= period_ms) return true;
-    cli_warn(cli, "the oldest message has waited %s; all that are older than %s expire",
-             duration_of(age_ms).text, duration_of(period_ms).text);
+    bool is_known = json_is_integer(json_object_get(row, "oldest_age_ms")) && age_ms >= 0;
+    if (period_ms == INT64_MAX || (is_known && age_ms <= period_ms)) return true;
+    const char *age =
+        is_known ? arena_printf(&cli->arena, "%s", duration_of(age_ms).text) : "an unknown time";
+    cli_warn(cli, "the oldest message has waited %s; all that are older than %s expire", age,
+             duration_of(period_ms).text);
     stakes_note(cli, "expiry", "the queue had messages that this retention expires");
     confirm_foresee(cli);
     return args_is_dry_run(cli->args) ||
