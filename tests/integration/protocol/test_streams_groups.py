@@ -111,6 +111,17 @@ def test_growing_a_source_warns_only_of_groups_that_depend_on_its_count(shared_c
     eventually("the new task runs", lambda: stateless.beat() and len(stateless.tasks["active"]) == 3, TIMEOUT_S)
 
 
+def test_a_cluster_file_must_accept_growth_that_stops_a_group(shared_cluster, c, tmp_path):
+    start(c, "filed")
+    file = tmp_path / "cluster.yaml"
+    file.write_text("topics: {filed-in: {partitions: 3}}")
+    done = shared_cluster.run("apply", file)
+    assert done.returncode == 1 and "streams group filed may stop" in done.stdout
+    file.write_text("topics: {filed-in: {partitions: 3, accept: [partitions 2 to 3]}}")
+    shared_cluster.flotilla("apply", file)
+    assert len(shared_cluster.topic("filed-in")["partitions"]) == 3
+
+
 def test_a_group_that_gave_up_is_a_problem_until_it_is_deleted(shared_cluster, c):
     a = Member(c, "stuck", "a", stateful("stuck"))
     a.await_status(MISSING_SOURCE)
