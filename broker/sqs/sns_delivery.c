@@ -116,7 +116,7 @@ static struct slice envelope_of(const struct sqs_message *m, const struct sns_de
     struct text t = { 0 };
     put_string(&t, "{\"Type\":\"Notification\",\"MessageId\":", m->id);
     if (d->is_fifo_topic)
-        put_string(&t, ",\"SequenceNumber\":", sqs_message_sequence_number(d->offset, a));
+        put_string(&t, ",\"SequenceNumber\":", sns_message_sequence_number(d->offset, a));
     put_string(&t, ",\"TopicArn\":", d->topic_arn);
     put_string(&t, ",\"Subject\":", m->subject);
     put_string(&t, ",\"Message\":", m->body);

@@ -40,7 +40,8 @@ static bool parse_value(const json_t *in, struct arena *a, struct sqs_attribute 
 {
     struct slice text = sns_parameter(in, "StringValue"), base64 = sns_parameter(in, "BinaryValue");
     bool is_binary = sqs_attribute_has_type(x, "Binary");
-    if (slice_has_suffix(x->type, ".") ||
+    bool has_empty_label = x->type.n == strlen("String.") && slice_has_suffix(x->type, ".");
+    if (has_empty_label ||
         !(is_binary || sqs_attribute_has_type(x, "String") || sqs_attribute_has_type(x, "Number")))
         return sqs_fail(e, SQS_INVALID_CONTENTS,
                         "The message attribute '%.*s' has an invalid message attribute type, the "
@@ -216,7 +217,7 @@ static void print(const struct sqs_message *m, struct arena *a, json_t *out)
 {
     sqs_json_set_text(out, "MessageId", m->id);
     if (m->is_fifo)
-        sqs_json_set_text(out, "SequenceNumber", sqs_message_sequence_number(m->offset, a));
+        sqs_json_set_text(out, "SequenceNumber", sns_message_sequence_number(m->offset, a));
 }
 
 bool sns_publish(struct sqs_request *r)

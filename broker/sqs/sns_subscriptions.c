@@ -2,6 +2,7 @@
  *
  * 1. Ask the controllers whether the subscription exists. This broker's metadata may still show one that has
  *    ended, and a client that trusted it would lose messages. If it exists, compare the attributes and respond.
+ *    This request changes nothing, except that the caller replaces an owner who has lost its permissions.
  * 2. Let the controllers check the new subscription without storing it.
  * 3. Open the queue's feed at the topic's end, unless it is open.
  * 4. Store the subscription.

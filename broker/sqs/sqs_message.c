@@ -197,17 +197,15 @@ size_t sqs_message_bytes(const struct sqs_message *m)
 }
 
 /* All numbers have 20 digits, so they also sort as text. */
-#define SEQUENCE_NUMBER "1%019" PRId64
-
-struct slice sqs_message_sequence_number(int64_t offset, struct arena *a)
+struct slice sns_message_sequence_number(int64_t offset, struct arena *a)
 {
-    return slice_of_text(arena_printf(a, SEQUENCE_NUMBER, offset));
+    return slice_of_text(arena_printf(a, "11%018" PRId64, offset));
 }
 
 static void print_sequence_number(const struct sqs_message *m, json_t *out)
 {
     if (m->is_fifo)
-        json_object_set_new(out, "SequenceNumber", json_sprintf(SEQUENCE_NUMBER, m->offset));
+        json_object_set_new(out, "SequenceNumber", json_sprintf("1%019" PRId64, m->offset));
 }
 
 void sqs_message_print_sent(const struct sqs_message *m, struct arena *a, json_t *out)

@@ -37,8 +37,8 @@ struct sqs_message {
  * they name a delay. */
 bool sqs_message_parse(const json_t *in, struct arena *a, struct sqs_message *m,
                        struct sqs_error *e);
-/* The SequenceNumber of the record at that offset. */
-struct slice sqs_message_sequence_number(int64_t offset, struct arena *a);
+/* The SequenceNumber at that offset of an SNS topic. As at Amazon, none is also a queue's. */
+struct slice sns_message_sequence_number(int64_t offset, struct arena *a);
 /* The size that Amazon's limits apply to. */
 size_t sqs_message_bytes(const struct sqs_message *m);
 /* Adds the id, the MD5 sums and any sequence number to the result of a send. */
