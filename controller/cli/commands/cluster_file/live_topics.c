@@ -33,12 +33,31 @@ const char *live_topic_refusal(struct live_reading *r, const struct topic_option
     return arena_printf(r->arena, "%s", err.text);
 }
 
+/* What the files give for the topic's setting, or NULL. */
+static const char *wanted_setting(const struct live_reading *r, const char *topic, const char *name)
+{
+    const struct declaration *wanted =
+        r->files != NULL ? declarations_find(r->files, DECLARED_TOPIC, topic) : NULL;
+    return wanted != NULL ? declared_text(&wanted->settings, name, NULL) : NULL;
+}
+
+/* Every staging topic is created with these settings. A file may repeat them, and need not. */
+static bool is_implied(const struct live_reading *r, const char *topic, struct slice setting)
+{
+    const char *name, *value;
+    for (size_t i = 0; staging_topic_fixed_setting(i, &name, &value); i++)
+        if (slice_equal_text(setting, name)) return wanted_setting(r, topic, name) == NULL;
+    return false;
+}
+
 static void put_settings(struct live_reading *r, struct declaration *d,
                          const struct topic_settings *topic)
 {
+    bool is_staging = inventory_setting(topic, STAGING_DELIVER_TO).n > 0;
     for (const struct source_setting *s = topic->at; s < topic->at + topic->n; s++) {
         if (s->is_inherited || slice_equal_text(s->name, TOPIC_QUEUE_SUBSCRIPTIONS) ||
-            slice_equal_text(s->name, SNS_SETTING_CREATED))
+            slice_equal_text(s->name, SNS_SETTING_CREATED) ||
+            (is_staging && is_implied(r, d->name, s->name)))
             continue;
         if (slice_equal_text(s->name, STAGING_DELIVER_TO))
             live_put(r, &d->options, "deliver-to", arena_text(r->arena, s->value));
@@ -54,10 +73,8 @@ static void put_settings(struct live_reading *r, struct declaration *d,
  * between clusters and cannot change, so any value in the files counts as equal. */
 static void put_sns_mark(struct live_reading *r, struct declaration *d)
 {
-    const struct declaration *wanted =
-        r->files != NULL ? declarations_find(r->files, DECLARED_TOPIC, d->name) : NULL;
-    live_put(r, &d->settings, SNS_SETTING_CREATED,
-             wanted != NULL ? declared_text(&wanted->settings, SNS_SETTING_CREATED, "1") : "1");
+    const char *wanted = wanted_setting(r, d->name, SNS_SETTING_CREATED);
+    live_put(r, &d->settings, SNS_SETTING_CREATED, wanted != NULL ? wanted : "1");
 }
 
 static void declare_topic(struct live_reading *r, const struct topic_settings *topic,
