@@ -1,20 +1,12 @@
 #include "controller/cli/commands/cluster_file/export_acls.h"
 
-#include <ctype.h>
-
 #include "common/base/utf8.h"
 #include "common/security/dead_rule.h"
+#include "controller/cli/commands/security/acl_options.h"
 #include "proto/mirror_selection.h"
 
 /* A command line takes only so many options, and a longer entry would be hard to review. */
 enum { NAMES_PER_ENTRY_MAX = 20 };
-
-static const char *const resource_keys[ACL_RESOURCE_END] = {
-    [ACL_RESOURCE_TOPIC] = "topic",
-    [ACL_RESOURCE_GROUP] = "group",
-    [ACL_RESOURCE_CLUSTER] = "cluster",
-    [ACL_RESOURCE_TRANSACTIONAL_ID] = "transactional-id",
-};
 
 static bool is_selected(const struct mirror_selection *s, const struct acl_binding *acl)
 {
@@ -33,7 +25,7 @@ static bool can_be_added(const struct acl_binding *acl, struct err *why)
     if (acl_binding_check(acl, why) != STATUS_OK) return false;
     if (acl->permission == ACL_PERMISSION_DENY && dead_rule_deny(acl, why)) return false;
     err_set(why, "flotilla acl add cannot create it");
-    if (resource_keys[acl->resource_type] == NULL) return false;
+    if (acl_options_resource_option(acl->resource_type) == NULL) return false;
     if (acl->resource_type == ACL_RESOURCE_CLUSTER &&
         (acl->pattern_type != ACL_PATTERN_LITERAL ||
          !slice_equal_text(acl->resource_name, ACL_CLUSTER_NAME)))
@@ -59,31 +51,20 @@ static int compare_resources(const void *a, const void *b)
     return order != 0 ? order : slice_compare(x->resource_name, y->resource_name);
 }
 
-/* DescribeConfigs becomes describe-configs. */
-static json_t *operation_word(enum acl_operation operation)
-{
-    char word[64];
-    size_t n = 0;
-    for (const char *c = acl_operation_name(operation); *c != '\0'; c++) {
-        if (n > 0 && isupper((unsigned char)*c)) word[n++] = '-';
-        word[n++] = (char)tolower((unsigned char)*c);
-    }
-    return json_stringn(word, n);
-}
-
 static json_t *string_of(struct slice text)
 {
     return json_stringn((const char *)text.at, text.n);
 }
 
-static json_t *entry_new(const struct acl_binding *acl, uint32_t operations)
+static json_t *entry_new(const struct acl_binding *acl, uint32_t operations, struct arena *a)
 {
     json_t *words = json_array();
     for (enum acl_operation op = ACL_OP_ALL; op < ACL_OP_END; op++)
-        if (operations & 1U << op) json_array_append_new(words, operation_word(op));
+        if (operations & 1U << op)
+            json_array_append_new(words, json_string(acl_options_operation_word(op, a)));
     return json_pack("{s:o, s:o*, s:o, s:o, s:o*, s:o*}", "principal", string_of(acl->principal),
                      "deny", acl->permission == ACL_PERMISSION_DENY ? json_true() : NULL,
-                     "operation", words, resource_keys[acl->resource_type],
+                     "operation", words, acl_options_resource_option(acl->resource_type),
                      acl->resource_type == ACL_RESOURCE_CLUSTER ? json_true() : json_array(),
                      "prefixed", acl->pattern_type == ACL_PATTERN_PREFIXED ? json_true() : NULL,
                      "host",
@@ -125,10 +106,10 @@ json_t *export_acls(struct live_cluster *live, const struct mirror_selection *se
         if (first > 0 && compare_entries(acl, acl - 1) != 0) json_object_clear(open);
         snprintf(key, sizeof key, "%u", operations);
         json_t *entry = json_object_get(open, key);
-        const char *resource = resource_keys[acl->resource_type];
+        const char *resource = acl_options_resource_option(acl->resource_type);
         if (entry == NULL ||
             json_array_size(json_object_get(entry, resource)) == NAMES_PER_ENTRY_MAX) {
-            entry = entry_new(acl, operations);
+            entry = entry_new(acl, operations, &live->set.arena);
             json_array_append_new(entries, entry);
             json_object_set(open, key, entry);
         }

@@ -43,7 +43,14 @@ static int read_acls(struct live_reading *r)
     return CLI_DONE;
 }
 
-static int read_users(struct live_reading *r)
+static void take_user(struct live_reading *r, struct slice name)
+{
+    const char *text =
+        r->files != NULL || live_selects(r, name) ? live_text(r, DECLARED_USER, name) : NULL;
+    if (text != NULL) live_declare(r, DECLARED_USER, text);
+}
+
+static int read_kafka_users(struct live_reading *r)
 {
     struct err err;
     const char *name;
@@ -51,13 +58,30 @@ static int read_users(struct live_reading *r)
     json_t *users = inventory_users(&r->remote, &err), *mechanisms;
     if (users == NULL) r->live->unlisted[DECLARED_USER] = arena_printf(r->arena, "%s", err.text);
     json_object_keylen_foreach(users, name, name_bytes, mechanisms)
-    {
-        struct slice user = slice_of(name, name_bytes);
-        const char *text =
-            r->files != NULL || live_selects(r, user) ? live_text(r, DECLARED_USER, user) : NULL;
-        if (text != NULL) live_declare(r, DECLARED_USER, text);
-    }
+        take_user(r, slice_of(name, name_bytes));
     json_decref(users);
+    return CLI_DONE;
+}
+
+/* Without TLS between the nodes, only the controllers have the users. A broker then refuses with
+ * INVALID_REQUEST, and an export through it is complete enough, because no user can log in there. */
+static int read_users(struct live_reading *r)
+{
+    static const struct exchange describe = { .api_key = API_DESCRIBE_USER_SCRAM_CREDENTIALS,
+                                              .is_idempotent = true };
+    struct describe_user_scram_credentials_request request = { .users.is_null = true };
+    struct describe_user_scram_credentials_response users;
+    if (!r->live->is_flotilla) return read_kafka_users(r);
+    int failed = cli_ask(r->cli, &describe, &request, &users);
+    if (failed != CLI_DONE) return failed;
+    if (users.error_code == KAFKA_INVALID_REQUEST && r->files == NULL)
+        live_cluster_remark(r->live, DECLARED_USER,
+                            "all: without TLS between the nodes, only --controllers lists them");
+    else if (users.error_code == KAFKA_CLUSTER_AUTHORIZATION_FAILED)
+        r->live->unlisted[DECLARED_USER] = "listing the users needs Describe on the cluster";
+    else if (users.error_code != 0)
+        r->live->unlisted[DECLARED_USER] = live_explain(r, users.error_code, users.error_message);
+    for (uint32_t i = 0; i < users.results.n; i++) take_user(r, users.results.at[i].user);
     return CLI_DONE;
 }
 

@@ -112,6 +112,9 @@ static int read_each(struct live_reading *r, enum declaration_kind kind)
 
 static void declare_group(struct live_reading *r, const char *name)
 {
+    if (slice_has_suffix(slice_of_text(name), FEED_GROUP_SUFFIX))
+        live_note(r->live->conflicts[DECLARED_GROUP], slice_of_text(name),
+                  "it is part of an SQS queue");
     if (name != NULL && live_cluster_find(r->live, DECLARED_GROUP, name).state == LIVE_ABSENT)
         live_declare(r, DECLARED_GROUP, name);
 }
