@@ -3,7 +3,6 @@
 #include "common/security/mirror_access.h"
 #include "controller/cli/client/admin.h"
 #include "controller/cli/commands/cluster_file/live_reading.h"
-#include "controller/plan/mirror_steps.h"
 #include "proto/gen/api.h"
 #include "proto/gen/list_partition_reassignments.h"
 #include "proto/mirror_selection.h"
@@ -133,13 +132,13 @@ static bool decides_topic(const struct describe_mirrors_mirror *m, struct slice 
         m->topics.n > 0 ? bsearch(&name, m->topics.at, m->topics.n, sizeof *copy, compare_to_topic)
                         : NULL;
     if (copy != NULL && !uuid_is_zero(copy->topic_id)) return copy->phase != MIRROR_PHASE_ENDED;
-    return mirror_phase_is_copying(m->phase) && mirror_selects_topic(&m->selection, name);
+    return m->phase < MIRROR_PHASE_ENDING && mirror_selects_topic(&m->selection, name);
 }
 
 static bool decides(const struct describe_mirrors_mirror *m, enum declaration_kind kind,
                     struct slice name)
 {
-    bool is_copying = mirror_phase_is_copying(m->phase);
+    bool is_copying = m->phase < MIRROR_PHASE_ENDING;
     switch (kind) {
     case DECLARED_TOPIC:
     case DECLARED_QUEUE:

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from publishing.charts import number
 
-from suite.interfaces.trial import Cost, Feature
+from suite.interfaces.trial import REPEATS, Cost, Feature
 
 FACTOR = 10  # of the large input over the small one
 GROWTH_MAX = 12
@@ -58,6 +58,9 @@ TARGETS = {
        for row in ("decode/cli", "encode/cli", "search-decoded/cli", "search-decoded/console")},
     **dict.fromkeys(("create-topics/cli", "delete-topics/cli"), Target("wall, s", lambda row: row.large.wall, 1)),
     "create-topics-singly/kafka": Target("ms a request", lambda row: row.per_unit(row.large.wall) * 1e3, 70),
+    "apply-file/cli": Target("wall ÷", lambda row: row.ratios()[0], 2),
+    "read-as-file/cli-diff": Target("wall, s", lambda row: row.large.wall / REPEATS, 2),
+    "read-as-file/cli-export": Target("CPU growth", lambda row: row.growths()[1], GROWTH_MAX),
     "describe-one/cli": Target("growth of the controllers' CPU",
                                lambda row: _ratio(row.large.controllers, row.small.controllers), 1.5),
 }

@@ -14,13 +14,24 @@ import processes
 
 from suite import systems
 from suite.generators import Figures
-from suite.interfaces import access, copies, groups, metadata, queues, ranking, records, schemas, subscriptions
+from suite.interfaces import (
+    access,
+    cluster_files,
+    copies,
+    groups,
+    metadata,
+    queues,
+    ranking,
+    records,
+    schemas,
+    subscriptions,
+)
 from suite.interfaces.site import Site
 from suite.interfaces.trial import Cost, Feature, Trial
 from suite.workload import Metric, Workload
 
-FEATURES = tuple(feature for subject in (records, schemas, queues, subscriptions, metadata, groups, access, copies)
-                 for feature in subject.FEATURES)
+SUBJECTS = (records, schemas, queues, subscriptions, metadata, groups, access, cluster_files, copies)
+FEATURES = tuple(feature for subject in SUBJECTS for feature in subject.FEATURES)
 ROWS = [f"{feature.name}/{side}" for feature in FEATURES for side in feature.sides]
 SIZES = ("small", "large")
 TARGETS = "targets"
