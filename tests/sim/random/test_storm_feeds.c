@@ -59,6 +59,12 @@ TEST(every_message_arrives_once_after_its_leaders_have_died)
     sim_for_seeds(1, 2, kill_leaders, NULL);
 }
 
+static bool is_copied(const char *topic, int32_t partition)
+{
+    int64_t end = blocking_log_end(PRIMARY->client, topic, partition);
+    return end >= 0 && blocking_log_end(STANDBY->client, topic, partition) == end;
+}
+
 /* The full queue has a backlog in both topics during each switch. */
 static void switch_clusters(void *with_failover, uint64_t seed)
 {
@@ -68,7 +74,9 @@ static void switch_clusters(void *with_failover, uint64_t seed)
     kill_some_leaders(PRIMARY->f, 2);
     feed_workload_pause(w);
     if (with_failover != NULL) {
-        flotilla_run(STANDBY->f, 5000); /* a failover loses what is not copied */
+        /* A failover loses what is not copied. */
+        EVENTUALLY(is_copied(FEED_EVENTS, 0) && is_copied(FEED_EVENTS, 1) &&
+                   is_copied(FEED_NEWS, 0));
         clusters_cut(PRIMARY->f, STANDBY->f);
         require(STANDBY, "mirror failover m --yes");
         feed_workload_resume(w, STANDBY->f, FEED_MOVE_MAY_REPEAT);
