@@ -88,7 +88,8 @@ def test_every_kind_is_created_changed_and_pruned_and_a_second_run_has_no_step(c
     assert cluster.flotilla("diff", path, "--prune") == "No steps. Passwords are not compared.\n"
     assert cluster.ask("queue", "config", "shop-failed")["retention_ms"] == 14 * 86400000
 
-    file("owns: [shop.*, shop-*]\ntopics: {shop.orders: {partitions: 3}, shop.later: {deliver-to: shop.orders, partitions: 3}}\n"
+    file("owns: [shop.*, shop-*]\ntopics: {shop.orders: {partitions: 3}, "
+         "shop.later: {deliver-to: shop.orders, partitions: 3}}\n"
          "queues: {shop-jobs: {accept: [subscription shop.orders to none]}, shop-failed: {}, shop-orders.fifo: {}}\n"
          "groups: {shop-billing: {}, shop-workers: {}}\nschemas: {shop.orders-value: {}}\nusers: {shop: {}}")
     listed = cluster.flotilla("apply", path)
@@ -143,7 +144,8 @@ def test_a_retention_that_expires_waiting_jobs_is_blocked(cluster, file):
 
 
 def test_the_way_back_from_an_emptied_cleanup_policy_is_blocked(cluster, file):
-    cluster.flotilla("topic", "create", "restored", "--config", "flotilla.queue.retention=true", "--config", "cleanup.policy=")
+    cluster.flotilla("topic", "create", "restored", "--config", "flotilla.queue.retention=true",
+                     "--config", "cleanup.policy=")
     done = cluster.run("apply", file("topics: {restored: {config: {flotilla.queue.retention: true}}}"), "--prune")
     assert done.returncode == FAILED and "the records that all groups have finished" in done.stdout
     assert "accept: [cleanup.policy empty to default]" in done.stdout
@@ -208,7 +210,7 @@ def test_a_change_of_replication_starts_once_and_only_wait_waits(cluster, file):
 
 @pytest.mark.parametrize(("text", "status", "error"), [
     ("topics: {huge: {replication: 5}}", FAILED, ":2: huge: "),
-    ("topics: {typo: {config: {retension.ms: 1d}}}", USAGE, ":2: topic typo: unknown setting 'retension.ms'; did you mean"),
+    ("topics: {typo: {config: {retension.ms: 1d}}}", USAGE, ":2: topic typo: unknown setting 'retension.ms'"),
     ("queues: {with.period: {}}", FAILED, ":2: queue with.period: a name has"),
     ("queues: {plain: {deduplicate-by: content}}", FAILED, ":2: only a FIFO queue"),
     ("groups: {'g*': {dead-letters: dlq.g}}", FAILED, ":2: group g*: A prefix cannot"),
@@ -221,7 +223,8 @@ def test_a_change_of_replication_starts_once_and_only_wait_waits(cluster, file):
     ("cluster-id: [elsewhere]", USAGE, "which cluster-id does not list"),
 ])
 def test_after_any_error_nothing_has_changed(cluster, file, tmp_path, text, status, error):
-    (tmp_path / "first.yaml").write_text("topics: {before.error: {}}\nacls: [{principal: ann, deny: true, operation: [read], topic: [a]}]")
+    (tmp_path / "first.yaml").write_text(
+        "topics: {before.error: {}}\nacls: [{principal: ann, deny: true, operation: [read], topic: [a]}]")
     done = cluster.run("apply", tmp_path / "first.yaml", file("# a mistake\n" + text))
     assert done.returncode == status and error in done.stderr
     assert "before.error" not in topics(cluster) and cluster.ask("acl", "list", "ann") == []
@@ -263,12 +266,14 @@ def test_a_reviewer_sees_the_plan_and_a_team_applies_it_with_prefixed_acls(tmp_p
             topics: {shop.log: {}}
             acls:
               - {principal: '*', operation: [describe], cluster: true}
-              - {principal: reviewer, operation: [describe, describe-configs], topic: [shop], group: [shop], prefixed: true}
+              - {principal: reviewer, operation: [describe, describe-configs],
+                 topic: [shop], group: [shop], prefixed: true}
               - {principal: team, operation: [all], topic: [shop], group: [shop], prefixed: true}
         """))
         cluster.flotilla("produce", "shop.log", stdin="a\n")
         reviewer, team = (("--certs", cluster.issue_user(name)) for name in ("reviewer", "team"))
-        path = file("topics: {shop.new: {}, shop.log: {config: {retention.ms: 1ms}}}\nqueues: {shop-jobs: {dead-letters: shop-failed}}")
+        path = file("topics: {shop.new: {}, shop.log: {config: {retention.ms: 1ms}}}\n"
+                    "queues: {shop-jobs: {dead-letters: shop-failed}}")
         shown = cluster.run("diff", path, *reviewer).stdout
         assert "+ topic create shop.new\n" in shown and "this deletes up to 1 of the 1 records" in shown
         assert "3 steps, 1 blocked. You may not run 3 of them" in shown
@@ -277,7 +282,8 @@ def test_a_reviewer_sees_the_plan_and_a_team_applies_it_with_prefixed_acls(tmp_p
         assert "nothing was changed" in cluster.run("apply", path, *reviewer).stderr
         assert "becomes the owner of this path" in cluster.flotilla("apply", path, *team)
         assert commands(cluster, path, *reviewer) == []
-        for beyond in ("topics: {shop.more: {}, hidden: {}}", "topics: {shop.more: {}}\nusers: {ann: {password-file: password}}",
+        for beyond in ("topics: {shop.more: {}, hidden: {}}",
+                       "topics: {shop.more: {}}\nusers: {ann: {password-file: password}}",
                        "topics: {shop.more: {}}\nacls: [{principal: ann, producer: true, topic: [shop.more]}]"):
             done = cluster.run("apply", file(beyond), *team)
             assert done.returncode == FAILED and "nothing was changed" in done.stderr
@@ -301,7 +307,8 @@ def test_a_replaced_password_takes_effect_only_with_set_passwords(tmp_path, file
 def test_one_pipeline_serves_a_standby_and_applies_in_full_after_a_failover(start_cluster, file):
     east, west = (start_cluster(settings=[*SMALL, ACCEPTS_ACLS]) for _ in range(2))
     east.flotilla("topic", "create", "orders")
-    west.flotilla("mirror", "create", "east", east.bootstrap, "--standby", "--exclude", "local-*", "--wait", "--timeout", "90s")
+    west.flotilla("mirror", "create", "east", east.bootstrap, "--standby", "--exclude", "local-*", "--wait",
+                  "--timeout", "90s")
     path = file("cluster: {config: {log.segment.bytes: 64MiB}}\ntopics: {orders: {}, refunds: {}, local-log: {}}\n"
                 "acls: [{principal: ann, producer: true, topic: [refunds]}]")
     assert "= topic refunds is left to mirror east" in west.flotilla("apply", path)

@@ -114,6 +114,7 @@ NO_OFFSETS = offsets(orders_0=None, orders_1=None, payments_0=None)
 RESET = "consumer-groups --bootstrap-server $B --reset-offsets --group $T"
 
 WORKING = [
+    ("topic create $T --validate-only", partitions(0)),
     ("topic alter-config $T --set retention.ms=1 --dry", settings({"retention.ms": "9000000"})),
     # Kafka's scripts
     ("topics --bootstrap-server $B --list", shows("orders", "payments")),
@@ -239,7 +240,6 @@ SUGGESTED = [
      shows("orders 0 0 5 2")),
     ("consume -t orders -c 2", "consume orders --count 2", prints("v0\nv1\n")),
     ("produce -t $T", "produce $T", written("", "a:1")),
-    ("topic create $T --validate-only", "topic create $T --dry-run", partitions(0)),
 ]
 
 # The line, a part of its error, and an effect that shows that nothing has changed.
