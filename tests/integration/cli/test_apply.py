@@ -254,6 +254,16 @@ def test_the_dry_run_of_a_creation_changes_nothing(cluster, line):
     assert "previewed" not in cluster.flotilla("export")
 
 
+def test_one_file_turns_authorization_on_and_adds_its_acls(start_cluster, file):
+    single = start_cluster()
+    acls = "acls: [{principal: ann, deny: true, operation: [read], topic: [t], host: '::0:1'}]\n"
+    assert "Authorization is off" in single.run("apply", file(acls)).stderr
+    path = file(acls + "cluster: {config: {authorization: audit, replica.transfer.rate: 1000000}}\n"
+                "quotas: [{ip: '::0:1', connection_creation_rate: 5}]")
+    single.flotilla("apply", path)
+    assert commands(single, path, "--prune") == [] and len(single.ask("acl", "list")) == 1
+
+
 def test_a_silent_cluster_gives_the_status_of_a_timeout(start_cluster, file):
     single = start_cluster()
     single["broker1"].stop(60)

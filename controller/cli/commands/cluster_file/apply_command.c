@@ -9,6 +9,7 @@
 #include "controller/cli/commands/cluster_file/file_reader.h"
 #include "controller/cli/commands/cluster_file/plan_run.h"
 #include "controller/cli/commands/cluster_file/plan_view.h"
+#include "controller/cli/commands/security/acl_commands.h"
 
 struct session {
     struct declarations files, previous;
@@ -44,6 +45,18 @@ static void report(struct cli *cli, const struct plan *plan, enum remark_kind ki
     }
 }
 
+/* Files that turn authorization on need a step before their ACLs, if the cluster refuses those now. */
+static int probe_authorizer(struct cli *cli, struct session *s)
+{
+    const struct declaration *cluster = declarations_find(&s->files, DECLARED_CLUSTER, "");
+    bool is_disabled = false;
+    if (cluster == NULL || declared_find(&cluster->settings, AUTHORIZATION) == NULL)
+        return CLI_DONE;
+    int failed = acl_commands_ask_if_disabled(cli, &is_disabled);
+    s->live.has_authorizer &= !is_disabled;
+    return failed;
+}
+
 /* Steps 1 to 3, without printing the plan. */
 static int make_plan(struct cli *cli, struct session *s, enum plan_purpose purpose)
 {
@@ -55,6 +68,7 @@ static int make_plan(struct cli *cli, struct session *s, enum plan_purpose purpo
     if (cli_controllers(cli) == NULL) return CLI_USAGE;
     if (cli_brokers(cli, &exit) == NULL) return (int)exit;
     failed = live_cluster_read(cli, (struct live_scope){ .files = &s->files }, &s->live);
+    if (failed == CLI_DONE) failed = probe_authorizer(cli, s);
     if (failed == CLI_DONE) failed = plan_check_schemas(cli, &s->files, &s->plan, &schema_checks);
     if (failed == CLI_DONE)
         compare_cluster(&(struct compare_input){ .groups = cli->args->groups,

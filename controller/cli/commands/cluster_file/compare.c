@@ -35,6 +35,8 @@ bool comparer_read(struct comparer *c, struct draft *take_d, struct file_place p
 const char *comparer_title(struct comparer *c, const struct declaration *d)
 {
     if (d->kind == DECLARED_CLUSTER) return "the cluster's configuration";
+    if (d->kind == DECLARED_SUBSCRIPTION)
+        return plan_printf(c->plan, "a subscription of queue %s", d->name);
     return plan_printf(c->plan, "%s %s", declaration_noun(d->kind), d->name);
 }
 
@@ -77,6 +79,16 @@ bool comparer_creates_topic(const struct comparer *c, const char *name)
     return comparer_creates(c, DECLARED_TOPIC, name) || comparer_creates(c, DECLARED_QUEUE, name);
 }
 
+void comparer_require_topic(struct comparer *c, const struct declaration *d, const char *name)
+{
+    if (name != NULL && !comparer_creates_topic(c, name) &&
+        live_cluster_find(c->in->live, DECLARED_TOPIC, name).state == LIVE_ABSENT &&
+        live_cluster_find(c->in->live, DECLARED_QUEUE, name).state != LIVE_PRESENT)
+        plan_remark(c->plan, REMARK_ERROR, d->place,
+                    "%s needs the topic %s, which does not exist and is in no file",
+                    comparer_title(c, d), name);
+}
+
 const struct declaration *comparer_previous(const struct comparer *c, const struct declaration *d)
 {
     return declarations_find(c->in->previous, d->kind, d->name);
@@ -86,7 +98,8 @@ void comparer_note_owner(struct comparer *c, struct plan_step *step, const char 
                          const char *destination)
 {
     const struct live_cluster *live = c->in->live;
-    if (!live->has_authorizer && !c->admits_acls) return;
+    bool is_anonymous = slice_equal_text(slice_of_text(live->caller), "User:ANONYMOUS");
+    if ((!live->has_authorizer || is_anonymous) && !c->admits_acls) return;
     ARRAY_APPEND(
         &step->notes,
         plan_printf(c->plan,

@@ -7,6 +7,8 @@
 #include "controller/cli/commands/cluster_file/live_cluster.h"
 #include "controller/cli/commands/cluster_file/plan.h"
 
+#define AUTHORIZATION "authorization"
+
 struct compare_input {
     const struct command_group *groups;
     const struct declarations *files;

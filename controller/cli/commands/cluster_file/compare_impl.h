@@ -49,6 +49,8 @@ bool comparer_awaits_mirror(struct comparer *c, const struct declaration *d,
 bool comparer_creates(const struct comparer *c, enum declaration_kind kind, const char *name);
 /* The same for a topic or a queue. */
 bool comparer_creates_topic(const struct comparer *c, const char *name);
+/* For a step without a dry run: a topic that will be missing is an error. `name` may be NULL. */
+void comparer_require_topic(struct comparer *c, const struct declaration *d, const char *name);
 /* The object in the previous files, or NULL. */
 const struct declaration *comparer_previous(const struct comparer *c, const struct declaration *d);
 /* For a step that makes its caller the owner of a path along which brokers copy records. */

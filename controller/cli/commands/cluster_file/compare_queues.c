@@ -262,6 +262,10 @@ static bool check_queue(struct comparer *c, const struct declaration *d)
         mistake = "a queue cannot be its own dead-letter queue";
     else if (target == NULL && declared_find(&d->options, "max-attempts") != NULL)
         mistake = "max-attempts needs dead-letters";
+    else if (declared_find(&d->settings, DEAD_LETTER_TOPIC) != NULL)
+        mistake = "write dead-letters instead of the setting " DEAD_LETTER_TOPIC;
+    else if (target != NULL && declared_find(&d->settings, "share.delivery.count.limit") != NULL)
+        mistake = "write max-attempts instead of the setting share.delivery.count.limit";
     if (mistake != NULL)
         plan_remark(c->plan, REMARK_ERROR, d->place, "queue %s: %s", d->name, mistake);
     return mistake == NULL;

@@ -100,6 +100,10 @@ static struct subject_settings configure(struct comparer *c, const struct declar
         set_option(&e.change, option, present);
     }
     s.are_changed = edits_end(&e, PHASE_SCHEMAS) != NULL;
+    if (s.are_changed && slice_has_prefix(slice_of_text(s.mode), "READONLY"))
+        plan_remark(c->plan, REMARK_ERROR, d->place,
+                    "subject %s is read-only, so its settings change only with mode: READWRITE",
+                    d->name);
     return s;
 }
 

@@ -105,6 +105,7 @@ static void compare_subscription(struct comparer *c, const struct declaration *d
     struct plan_step *step = draft_to_step(&line, d, PHASE_SUBSCRIBE, STEP_CREATES);
     step->depends = comparer_creates_topic(c, d->name) || comparer_creates_topic(c, d->topic);
     comparer_note_owner(c, step, d->topic, d->name);
+    if (step->depends) comparer_require_topic(c, d, d->topic);
 }
 
 /* Applications subscribe too, and the queue would never get what the subscription has not passed. So one

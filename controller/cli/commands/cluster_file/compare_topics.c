@@ -7,8 +7,6 @@
 #include "controller/cli/commands/topic/topic_config.h"
 #include "controller/cli/commands/topic/topic_creation.h"
 
-#define AUTHORIZATION "authorization"
-
 /* ---- the cluster ---- */
 
 static int read_defaults(struct cli *cli, void *arg)
@@ -168,6 +166,9 @@ static void create(struct comparer *c, const struct declaration *d, const json_t
     step->depends = comparer_creates_topic(c, target) || comparer_creates_topic(c, checks) ||
                     may_grow(c, target);
     comparer_note_owner(c, step, d->name, target);
+    if (!step->depends) return;
+    comparer_require_topic(c, d, target);
+    comparer_require_topic(c, d, checks);
 }
 
 static void resize(struct comparer *c, const struct declaration *d, const char *command,

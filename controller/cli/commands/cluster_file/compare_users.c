@@ -13,8 +13,8 @@ static const char *secret_of(struct comparer *c, const struct declaration *d)
     const char *variable = declared_text(&d->options, "password-env", NULL);
     const char *file = declared_text(&d->options, "password-file", NULL);
     if (variable == NULL && file == NULL) return NULL;
-    return plan_printf(c->plan, "with the password of %s%s on standard input",
-                       variable != NULL ? "$" : "", variable != NULL ? variable : file);
+    return plan_printf(c->plan, "with the password from %s%s on standard input",
+                       variable != NULL ? "$" : "the file ", variable != NULL ? variable : file);
 }
 
 static void compare_user(struct comparer *c, const struct declaration *d)

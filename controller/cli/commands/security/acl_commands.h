@@ -14,5 +14,7 @@ int acl_commands_add(struct cli *cli, struct acl_list acls);
 int acl_commands_delete(struct cli *cli, struct acl_list acls);
 /* Whether the caller has Alter on the cluster, as changes of ACLs and users need. */
 int acl_commands_check_may_alter(struct cli *cli, const char *what);
+/* Whether the cluster refuses new ACLs because authorization is off. It still lists ACLs then. */
+int acl_commands_ask_if_disabled(struct cli *cli, bool *is_disabled);
 
 #endif

@@ -103,7 +103,7 @@ TEST(steps_follow_the_order_that_never_grants_more_and_never_loses_records)
                 "+ queue subscribe jobs t\n    ...\n"
                 "~ group config g --lag-limit 1h  # was default\n"
                 "~ cluster config --set log.retention.ms=1d  # was default\n"
-                "+ user create ann  # with the password of $ANN on standard input\n"
+                "+ user create ann  # with the password from $ANN on standard input\n"
                 "+ quota set producer_byte_rate=1MiB --for-user ann\n"
                 "+ acl add ann --producer --topic t\n"
                 "- acl delete User:bob --topic t --operation read\n"
@@ -412,9 +412,9 @@ TEST(a_password_stays_unless_it_is_to_be_set_and_the_callers_own_changes_last)
                         "acls: [{principal: ann, operation: [read], topic: [t]}]";
     const char *live = "users: {ci: {}, ann: {}, old: {}}";
     EXPECT_PLAN("+ acl add ann --operation read --topic t\n", .files = files, .live = live);
-    EXPECT_PLAN("~ user password ann  # with the password of $B on standard input\n"
+    EXPECT_PLAN("~ user password ann  # with the password from $B on standard input\n"
                 "+ acl add ann --operation read --topic t\n"
-                "~ user password ci  # with the password of $A on standard input\n",
+                "~ user password ci  # with the password from $A on standard input\n",
                 .files = files, .live = live, .sets_passwords = true, .caller = "User:ci");
 }
 
@@ -487,6 +487,21 @@ TEST(each_mistake_has_its_line_and_the_nearest_setting)
                  "acls: [{principal: a, producer: true}]");
     EXPECT_PLAN("1: this is cluster here, which cluster-id does not list\n",
                 .files = "cluster-id: [there]\ntopics: {t: {}}");
+}
+
+TEST(a_step_that_gets_no_dry_run_is_refused_if_it_cannot_work)
+{
+    EXPECT_PLAN("1: topic t needs the topic gone, which does not exist and is in no file\n",
+                .files = "topics: {t: {deliver-to: gone, check-topic: checks}, checks: {}}");
+    EXPECT_PLAN(
+        "1: a subscription of queue q needs the topic gone, which does not exist and is in no file\n",
+        .files = "queues: {q: {subscriptions: {gone: {}}}}");
+    EXPECT_PLAN("1: subject s is read-only, so its settings change only with mode: READWRITE\n",
+                .files = "schemas: {s: {compatibility: NONE}}",
+                .live = "schemas: {s: {mode: READONLY}}");
+    EXPECT_PLAN(
+        "1: queue q: write max-attempts instead of the setting share.delivery.count.limit\n",
+        .files = "queues: {q: {dead-letters: d, config: {share.delivery.count.limit: 4}}}");
 }
 
 TEST(a_name_cannot_forge_a_line_of_the_plan_or_a_shell_command)
