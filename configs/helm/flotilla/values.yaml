@@ -85,10 +85,13 @@ schemaRegistry:
 httpApi:
   enabled: false
 
-# A hook creates those that are missing. It changes and deletes nothing.
+# A hook makes the cluster match these, or fails. It removes the ACLs, users and settings that an
+# earlier release had and this one lacks. It never deletes a topic.
 topics: [] # {name: orders, partitions: 6, config: {retention.ms: 604800000}}
 users: [] # {name: shop, passwordSecret: {name: shop, key: password}}
 acls: [] # {principal: shop, producer: true, topics: [orders]}
+# Files for flotilla apply, in order, and the schemas that they name. The values above override them.
+clusterFiles: [] # {name: shop.yaml, text: "queues: {jobs: {}}"}
 
 # A pod with the flotilla command and the administrator's certificate, for kubectl exec.
 admin:

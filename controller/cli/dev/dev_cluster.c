@@ -2,7 +2,8 @@
  *
  * 1. Choose the ports, and wait for the advertised address if a file supplies it.
  * 2. Start the controller and wait until it is ready; then do the same for the broker.
- * 3. Run the command of --init, unless it has already succeeded in this data directory.
+ * 3. Apply the cluster files. Then run the command of --init, unless it has already succeeded in this
+ *    data directory.
  * 4. Report that the cluster is ready, and wait for a signal.
  * 5. Stop that command, the broker, and then the controller.
  *
@@ -46,7 +47,8 @@ enum { FILE_CHECK_MS = 20, SLOW_START_MS = 3000 };
 
 struct dev_cluster {
     const struct dev_cluster_opts *opts;
-    struct server controller, broker, init;
+    struct server controller, broker;
+    struct server init; /* flotilla apply, and then the command of --init */
     struct config_address bind, web; /* only their hosts are used */
     uint16_t ports[PORTS];
     /* Bound but not listening: the servers can bind the ports, and the kernel gives them to no one else. */
@@ -399,6 +401,36 @@ static bool file_has_text(const char *path, const char *text)
     return is_equal;
 }
 
+static bool run_setup_command(struct dev_cluster *d, const char *what, const char *command,
+                              const char *advice, struct err *err)
+{
+    const struct dev_cluster_opts *o = d->opts;
+    server_set(&d->init, "FLOTILLA_CONTROLLERS=" LOOPBACK ":%u", d->ports[PORT_CONTROLLER]);
+    server_set(&d->init, "AWS_ENDPOINT_URL_SQS=%s", d->local_http_api);
+    d->init.program = what;
+    if (!server_start_shell(&d->init, command, o->environment, err)) return false;
+    for (int quiet_ms = SLOW_START_MS; is_serving(d) && d->init.pid != 0;) {
+        if (wait_for_event(d, quiet_ms)) continue;
+        o->on_waiting(o->arg, what);
+        quiet_ms = -1;
+    }
+    int status = d->init.wait_status;
+    if (d->init.pid == 0 && status == 0) return true;
+    if (is_serving(d))
+        err_set(err, "%s %s %d; %s", what,
+                WIFEXITED(status) ? "exited with status" : "was ended by signal",
+                WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status), advice);
+    return false;
+}
+
+static bool apply_files(struct dev_cluster *d, struct err *err)
+{
+    const char *command = d->opts->apply_command;
+    return command == NULL ||
+           (run_setup_command(d, "flotilla apply", command, "its message is above", err) &&
+            is_serving(d));
+}
+
 /* The marker holds the command that last succeeded, so a changed command runs again. */
 static bool initialize(struct dev_cluster *d, struct err *err)
 {
@@ -410,22 +442,9 @@ static bool initialize(struct dev_cluster *d, struct err *err)
         o->on_init_skipped(o->arg, marker);
         return true;
     }
-    server_set(&d->init, "FLOTILLA_CONTROLLERS=" LOOPBACK ":%u", d->ports[PORT_CONTROLLER]);
-    server_set(&d->init, "AWS_ENDPOINT_URL_SQS=%s", d->local_http_api);
-    if (!server_start_shell(&d->init, o->init_command, o->environment, err)) return false;
-    for (int quiet_ms = SLOW_START_MS; is_serving(d) && d->init.pid != 0;) {
-        if (wait_for_event(d, quiet_ms)) continue;
-        o->on_waiting(o->arg, "the command of --init");
-        quiet_ms = -1;
-    }
-    int status = d->init.wait_status;
-    if (d->init.pid == 0 && status == 0)
-        return create_file(marker, o->init_command, err) && is_serving(d);
-    if (is_serving(d))
-        err_set(err, "the command of --init %s %d; the next start runs it again on the same data",
-                WIFEXITED(status) ? "exited with status" : "was ended by signal",
-                WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status));
-    return false;
+    return run_setup_command(d, "the command of --init", o->init_command,
+                             "the next start runs it again on the same data", err) &&
+           create_file(marker, o->init_command, err) && is_serving(d);
 }
 
 static void remove_ready_file(const struct dev_cluster *d)
@@ -445,7 +464,7 @@ static void serve(struct dev_cluster *d, struct err *err)
     d->addresses.controller_port = d->ports[PORT_CONTROLLER];
     find_links(d);
     find_http_api(d);
-    if (!initialize(d, err)) return;
+    if (!apply_files(d, err) || !initialize(d, err)) return;
     if (d->opts->ready_file != NULL && !create_file(d->opts->ready_file, "", err)) return;
     d->opts->on_ready(d->opts->arg, &d->addresses);
     while (is_serving(d)) wait_for_event(d, -1);

@@ -35,6 +35,7 @@ struct dev_cluster_opts {
     const char *const *broker_settings; /* KEY=VALUE */
     size_t broker_settings_n;
     const char *controller_config_file; /* may be NULL */
+    const char *apply_command;          /* for sh, at every start; may be NULL */
     const char *init_command;           /* for sh, before the first on_ready; may be NULL */
     const char *ready_file;             /* exists while the cluster is ready; may be NULL */
     bool is_verbose;
@@ -46,7 +47,7 @@ struct dev_cluster_opts {
 };
 
 /* Returns true after SIGINT, SIGTERM or SIGHUP, once both servers have stopped cleanly. Returns false
- * if a server cannot start or exits by itself, or init_command fails. No child is left either way. */
+ * if a server cannot start or exits by itself, or a command fails. No child is left either way. */
 bool dev_cluster_run(const struct dev_cluster_opts *opts, struct err *err);
 
 #endif

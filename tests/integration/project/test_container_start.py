@@ -204,11 +204,25 @@ def test_a_container_that_is_configured_as_a_broker_runs_it(image):
     assert image.run({}) == broker
 
 
-def test_a_directory_in_place_of_the_init_script_is_named(image):
-    (image.root / "etc/flotilla-init.sh").mkdir()
+@pytest.mark.parametrize("name", ["flotilla-init.sh", "flotilla-cluster.yaml"])
+def test_a_directory_in_place_of_a_mounted_file_is_named(image, name):
+    (image.root / "etc" / name).mkdir()
     status, _, err = image.run({})
     assert status == 2
-    assert "flotilla-init.sh is not a file" in err
+    assert f"{name} is not a file" in err
+
+
+def test_the_mounted_cluster_file_is_applied_before_the_init_commands(image):
+    (image.bin / "flotilla").unlink()
+    (image.bin / "flotilla").symlink_to(build_bin() / "flotilla")
+    image.add("etc/flotilla-cluster.yaml", "topics: {orders: {}}\n")
+    with image.start({"FLOTILLA_DEV_OPTIONS": "--bind 127.0.0.1 --port 0",
+                      "FLOTILLA_DEV_INIT": "flotilla topic list > topics"}) as dev:
+        try:
+            assert "is ready" in dev.stdout.readline()
+        finally:
+            dev.terminate()
+    assert "orders" in (image.root / "topics").read_text()
 
 
 def test_the_health_check_passes_after_the_init_script_and_until_the_stop(image):

@@ -56,8 +56,3 @@ labels:
 {{- $long := printf "%s.%s" $short $.Release.Namespace -}}
 {{ $short }},{{ $long }},{{ $long }}.svc,{{ $long }}.svc.{{ $.Values.clusterDomain }}
 {{- end }}
-
-{{/* One word for the shell. Helm reads numbers as floats, which toString would print as 6.048e+08. */}}
-{{- define "flotilla.word" -}}
-'{{ ternary (toString .) (toJson .) (kindIs "string" .) | replace "'" "'\\''" }}'
-{{- end }}

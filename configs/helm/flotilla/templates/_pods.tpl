@@ -71,7 +71,7 @@ done
 
 {{/*
 The rest of the spec of a pod that runs a script with the flotilla command, as the administrator.
-Takes a dict of root and script, and optionally users and runsBeforeRelease.
+Takes a dict of root and script, and optionally provisions and runsBeforeRelease.
 */}}
 {{- define "flotilla.toolsPod" -}}
 {{- $ := .root }}{{ $f := include "flotilla.facts" $ | fromYaml }}
@@ -102,10 +102,21 @@ Takes a dict of root and script, and optionally users and runsBeforeRelease.
             - configMapRef: {name: {{ include "flotilla.defaultName" $ }}-installed, optional: true}
           {{- end }}
           resources: {{ toJson $.Values.hooks.resources }}
-          {{- if $f.secure }}
+          {{- $volumes := ternary (include "flotilla.provisionVolumes" $ | fromYaml) dict (not (empty .provisions)) }}
+          {{- if or $f.secure $volumes }}
           volumeMounts:
+            {{- if $f.secure }}
             - {name: admin, mountPath: /etc/flotilla/admin, readOnly: true}
+            {{- end }}
+            {{- range $path, $volume := $volumes }}
+            - {name: {{ $volume.name }}, mountPath: {{ $path }}, readOnly: true}
+            {{- end }}
       volumes:
+        {{- range $volumes }}
+        - {{ toJson . }}
+        {{- end }}
+        {{- end }}
+        {{- if $f.secure }}
         - name: admin
           projected:
             defaultMode: 288 # 0440
@@ -114,7 +125,7 @@ Takes a dict of root and script, and optionally users and runsBeforeRelease.
                   name: {{ $f.name }}-admin
                   optional: {{ not (empty .runsBeforeRelease) }}
                   items: [{key: ca.crt, path: ca.pem}, {key: tls.crt, path: cert.pem}, {key: tls.key, path: key.pem}]
-              {{- range $i, $user := .users }}
+              {{- range $i, $user := ternary $.Values.users list (not (empty .provisions)) }}
               - secret:
                   name: {{ quote $user.passwordSecret.name }}
                   optional: true # so that the script can name a missing one

@@ -81,7 +81,7 @@ have the old one, so the files come from this pod's annotations.
       restartPolicy: Never
       enableServiceLinks: false
       {{- include "flotilla.toolsPod" (dict "root" $ "script" (print (include "flotilla.rollbackAdvice" $) "\n" (include "flotilla.growScript" $))) }}
-{{- $provisionPod := include "flotilla.toolsPod" (dict "root" $ "script" (include "flotilla.provisionScript" $) "users" .Values.users) }}
+{{- $provisionPod := include "flotilla.toolsPod" (dict "root" $ "script" (include "flotilla.provisionScript" $) "provisions" true) }}
 ---
 {{ include "flotilla.hook" (list $ "provision" "post-install,post-upgrade" 1) }}
     spec:
@@ -93,7 +93,7 @@ With --wait, that hook runs only once the parent chart's pods are ready, and the
 for that. A subchart therefore also runs it as an ordinary Job. A Job cannot change or run again, so
 each revision has another name.
 */}}
-{{- if and (not .Chart.IsRoot) (or .Values.topics .Values.users .Values.acls) }}
+{{- if and (not .Chart.IsRoot) (include "flotilla.declaresObjects" .) }}
 {{- $spec := include "flotilla.jobSpec" (list $ "provision") }}
 ---
 apiVersion: batch/v1

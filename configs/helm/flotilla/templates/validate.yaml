@@ -71,6 +71,18 @@
 {{- fail "tls.certManager.brokerHosts must list the nodes that external.host can name" }}
 {{- end }}
 
+{{- range $value := list "topics" "users" "clusterFiles" }}
+{{- $names := dict }}
+{{- range $i, $item := get $v $value }}
+{{- if hasKey $names $item.name }}
+{{- fail (printf "%s[%d] repeats the name %s" $value $i $item.name) }}
+{{- end }}
+{{- $_ := set $names $item.name true }}
+{{- end }}
+{{- end }}
+{{- if and $v.clusterFiles (not (include "flotilla.clusterFilePaths" .)) }}
+{{- fail "clusterFiles has nothing to apply, because no name ends in .yaml or .yml" }}
+{{- end }}
 {{- range $i, $topic := $v.topics }}
 {{- if gt (int $topic.replication) (len $f.broker.ids) }}
 {{- fail (printf "topics[%d].replication exceeds the number of brokers" $i) }}

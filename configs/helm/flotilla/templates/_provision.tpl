@@ -1,0 +1,219 @@
+{{/*
+The hook provision makes the cluster match clusterFiles, topics, users and acls:
+
+1. Check the files with flotilla diff, so that a mistake changes nothing.
+2. Append them to the topic __flotilla_chart, which records what releases have declared.
+3. Apply them, with the passwords.
+4. For each earlier record, remove what it has and this release lacks.
+5. Drop the earlier records, and check that no difference is left.
+
+After a failure the records stay, so the next release also removes what a failed one has added. They
+are in the cluster, because Argo CD and helm template tell a chart nothing about its earlier releases.
+*/}}
+{{- define "flotilla.provisionScript" -}}
+{{- $f := include "flotilla.facts" . | fromYaml }}
+{{- $declared := include "flotilla.declaredAccess" . | fromYaml -}}
+{{ include "flotilla.growScript" . }}
+umask 077
+work=$(mktemp -d -p /dev/shm)
+trap 'rm -rf "$work"' EXIT
+cd "$work"
+cat > values.yaml << 'END'
+{{ include "flotilla.valuesFile" . }}
+END
+echo '{{ $declared.ownUsers | b64enc }}' | base64 -d > users
+echo '{{ $declared.allUsers | b64enc }}' | base64 -d > kept-users
+set -- {{ include "flotilla.clusterFilePaths" . }}values.yaml
+{{- range $i, $user := .Values.users }}
+cat /etc/flotilla/admin/password-{{ $i }} > password-{{ $i }} ||
+    fail "users[{{ $i }}].passwordSecret: there is no Secret {{ .passwordSecret.name }} with the key {{ .passwordSecret.key }}."
+{{- end }}
+{{ include "flotilla.provisionFunctions" . }}
+
+history=__flotilla_chart
+: > records
+{{- if $f.secure }}
+{{ include "flotilla.readScriptOfHelmRelease" . }}
+{{- end }}
+run "The list of topics" /dev/null topic list --output json > topics
+{{- if not (include "flotilla.declaresObjects" .) }}
+[ -s records ] || grep -q "\"$history\"" topics || exit 0
+{{- end }}
+{{- if $declared.namesGroup }}
+{{ include "flotilla.awaitGroups" . }}
+{{- end }}
+converge diff "$@" > /dev/null
+{{- $authorization := get (include "flotilla.config" (list $ "controller") | fromYaml) "authorization" | toString }}
+{{- if and $f.secure (not (has $authorization (list "off" "false"))) }}
+# A client that may write to every topic could otherwise have a Deny removed.
+run "The ACL of $history" /dev/null acl add '*' --deny --operation all --topic $history > /dev/null
+{{- end }}
+run "The topic $history" /dev/null topic create $history --if-not-exists --partitions 1 \
+    --config cleanup.policy=delete --config retention.ms=-1 --config retention.bytes=-1 > /dev/null
+run "The topic $history" /dev/null consume $history --from beginning > stored
+pack users "$@" > record
+tail -n 1 stored | cmp -s - record || run "The topic $history" record produce $history > /dev/null
+grep -vxFf record stored >> records || true
+
+converge apply --set-passwords "$@"
+while read -r users files; do
+    previous= n=0
+    for file in $files; do
+        n=$((n + 1)) previous="$previous --previous previous-$n.yaml"
+        unpack "$file" > previous-$n.yaml
+    done
+    converge apply $previous "$@"
+    unpack "$users" > previous-users
+    while IFS= read -r user; do
+        grep -qxFe "$user" kept-users || run users /dev/null user delete --if-exists -- "$user"
+    done < previous-users
+done < records
+run "The topic $history" /dev/null topic trim $history --to -1 > /dev/null
+converge diff --check "$@" > /dev/null
+{{- end }}
+
+{{- define "flotilla.provisionFunctions" -}}
+# A record is one line, with one word for each file.
+pack() {
+    for file; do
+        printf '%s ' "$(gzip < "$file" | base64 | tr -d '\n')"
+    done
+    echo
+}
+unpack() {
+    printf '%s\n' "$1" | base64 -d | gunzip || fail "The topic $history has a record that the chart did not write."
+}
+# A step can fail while a pod restarts, or while a subchart's other Job runs the same step.
+converge() {
+    failures=0
+    for _ in $(seq 100); do
+        status=0
+        flotilla "$@" < /dev/null > log 2>&1 || status=$?
+        [ "$status" = 0 ] || [ "$status" = 3 ] || failures=$((failures + 1))
+        [ "$status" != 0 ] && [ "$status" != 2 ] && [ "$failures" -lt 3 ] || break
+        sleep 2
+        [ "$status" = 3 ] || cat log
+    done
+    [ "$status" != 0 ] || { cat log; return; }
+    cat log >&2
+    for line in $(grep -o 'values\.yaml:[0-9]*' log | cut -d : -f 2 | sort -nu); do
+        sed -n "${line}s/.* # /values.yaml:$line is the value /p" values.yaml >&2
+    done
+    fail "The cluster does not match the values topics, users, acls and clusterFiles."
+}
+{{- end }}
+
+{{- define "flotilla.declaresObjects" -}}
+{{ if or .Values.topics .Values.users .Values.acls .Values.clusterFiles }}true{{ end }}
+{{- end }}
+
+{{/* topics, users and acls as a cluster file. Each line ends with the name of its value, for errors. */}}
+{{- define "flotilla.valuesFile" -}}
+topics:
+{{- range $i, $topic := .Values.topics }}
+  {{ toJson .name }}: {{ omit . "name" | toJson }} # topics[{{ $i }}]
+{{- end }}
+users:
+{{- range $i, $user := .Values.users }}
+  {{ toJson .name }}: {password-file: password-{{ $i }}} # users[{{ $i }}]
+{{- end }}
+acls:
+{{- $keys := dict "operations" "operation" "topics" "topic" "groups" "group" "transactionalIds" "transactional-id" }}
+{{- range $i, $acl := .Values.acls }}
+{{- $options := dict }}
+{{- range $key, $value := $acl }}{{ $_ := set $options (get $keys $key | default $key) $value }}{{ end }}
+  - {{ toJson $options }} # acls[{{ $i }}]
+{{- end }}
+{{- end }}
+
+{{/* The lines of names in users, those with clusterFiles too, and whether an ACL names a group. */}}
+{{- define "flotilla.declaredAccess" -}}
+{{- $own := list }}{{ $acls := list .Values.acls }}
+{{- range .Values.users }}{{ $own = append $own .name }}{{ end }}
+{{- $all := $own }}
+{{- range .Values.clusterFiles }}
+{{- $file := fromYaml .text }}
+{{- if kindIs "map" $file.users }}{{ $all = concat $all (keys $file.users | sortAlpha) }}{{ end }}
+{{- $acls = append $acls $file.acls }}
+{{- end -}}
+ownUsers: {{ append $own "" | join "\n" | toJson }}
+allUsers: {{ append $all "" | join "\n" | toJson }}
+namesGroup: {{ contains "\"principal\":\"Group:" (toJson $acls) }}
+{{- end }}
+
+{{- define "flotilla.awaitGroups" -}}
+# An upgrade that sets oauth.groupsClaim may still be restarting the pods. Until then, acl explain warns.
+for _ in $(seq 200); do
+    warning=$(flotilla acl explain any Group:any --operation describe --cluster 2>&1 > /dev/null) || true
+    [ -n "$warning" ] || break
+    sleep 3
+done
+[ -z "$warning" ] || fail "An ACL names a group, which needs oauth.groupsClaim. $warning"
+{{- end }}
+
+{{/*
+The charts up to 0.7.0 kept no record, but Helm has stored their hook's script. If such a release is
+the deployed one, this turns the script's commands for users and ACLs into a record.
+*/}}
+{{- define "flotilla.readScriptOfHelmRelease" -}}
+describe_command() { # VALUE INPUT GROUP COMMAND OPTION... -- NAME
+    group=$3 key=
+    shift 4
+    [ "$group" = user ] || echo -
+    for word; do
+        case $key:$word in
+        --:*) key=principal ;;
+        *:--) key=--; continue ;;
+        *=*) [ "$key" = "${word%%=*}" ] || echo "  ${word%%=*}:" | sed s/--//; key=${word%%=*} word=${word#*=} ;;
+        *) [ "$group" = user ] || echo "  ${word#--}: true"; continue ;;
+        esac
+        case $group:$key in
+        user:*) printf '%s\n' "$word" >> old-users ;;
+        *:principal) printf '%s\n' "$word" | sed "s/'/''/g; s/.*/  principal: '&'/" ;;
+        *) printf '%s\n' "$word" | sed "s/'/''/g; s/.*/  - '&'/" ;;
+        esac
+    done
+}
+for release in /etc/flotilla/releases/v*; do
+    [ -e "$release" ] || continue
+    base64 -d < "$release" | gunzip > release.json
+    grep -q '"status":"deployed"' release.json || continue
+    sed 's/{"name":"/\n/g' release.json | grep '^{{ include "flotilla.name" . }}-provision","kind":"Job"' |
+        sed 's/\\\\/\\u005c/g; s/\\n/\n/g; s/\\"/"/g; s/\\u003c/</g; s/\\u003e/>/g; s/\\u0026/\&/g; s/\\u005c/\\/g; s/[$][$]/$/g' |
+        sed -nE "s/^ *run ('(acls|users)\[)/describe_command \1/p" > old-commands
+    [ -s old-commands ] || continue
+    : > old-users
+    (password=unused && echo acls: && . ./old-commands) > old.yaml
+    pack old-users old.yaml >> records
+done
+{{- end }}
+
+{{/* The checksum keeps a new pod from mounting the kubelet's cached copy of older files. */}}
+{{- define "flotilla.clusterFilesName" -}}
+{{ include "flotilla.name" . }}-files-{{ toJson .Values.clusterFiles | sha256sum | trunc 8 }}
+{{- end }}
+
+{{/* Each path is followed by a space. The other files are schemas. */}}
+{{- define "flotilla.clusterFilePaths" -}}
+{{ range .Values.clusterFiles }}{{ if regexMatch "\\.ya?ml$" .name }}/etc/flotilla/files/{{ .name }} {{ end }}{{ end }}
+{{- end }}
+
+{{/* The volumes that only this hook mounts, by their paths. */}}
+{{- define "flotilla.provisionVolumes" -}}
+{{- if .Values.clusterFiles }}
+/etc/flotilla/files: {name: files, configMap: {name: {{ include "flotilla.clusterFilesName" . }}}}
+{{- range $i, $secret := .Values.secretMounts }}
+/etc/flotilla/secrets/{{ $secret }}: {name: secret-{{ $i }}, secret: {secretName: {{ quote $secret }}, defaultMode: 288}}
+{{- end }}
+{{- end }}
+{{- if and (include "flotilla.facts" . | fromYaml).secure (gt .Release.Revision 1) }}
+/etc/flotilla/releases:
+  name: releases
+  projected:
+    defaultMode: 288 # 0440
+    sources:
+      {{- range untilStep (max 1 (sub .Release.Revision 10) | int) .Release.Revision 1 }}
+      - secret: {name: sh.helm.release.v1.{{ $.Release.Name }}.v{{ . }}, optional: true, items: [{key: release, path: v{{ . }}}]}
+      {{- end }}
+{{- end }}
+{{- end }}
