@@ -48,7 +48,7 @@ enum { FILE_CHECK_MS = 20, SLOW_START_MS = 3000 };
 struct dev_cluster {
     const struct dev_cluster_opts *opts;
     struct server controller, broker;
-    struct server init; /* flotilla apply, and then the command of --init */
+    struct server init;              /* flotilla apply, and then the command of --init */
     struct config_address bind, web; /* only their hosts are used */
     uint16_t ports[PORTS];
     /* Bound but not listening: the servers can bind the ports, and the kernel gives them to no one else. */

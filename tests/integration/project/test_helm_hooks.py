@@ -133,13 +133,13 @@ def test_cert_manager_does_not_replace_the_ca_of_a_running_cluster(shared_cluste
         assert done.returncode == 1 and "tls.certManager" in done.stderr
 
 
-def test_denials_precede_users_and_a_rollback_creates_neither():
+def test_a_rollback_applies_no_users_or_acls():
     objects = render(users=[{"name": "ann", "passwordSecret": {"name": "ann", "key": "password"}}],
                      acls=[{"principal": "ann", "operations": ["read"], "topics": ["t"], "deny": True}])
     provision = str(objects["Job/my-log-provision"])
-    assert provision.index("acl add") < provision.index("user create")
+    assert "converge apply" in provision
     rollback = str([each for each in objects.values() if "rollback" in str(each["metadata"])])
-    assert "--background" in rollback and "acl add" not in rollback and "user create" not in rollback
+    assert "--background" in rollback and "converge" not in rollback and "values.yaml" not in rollback
 
 
 @pytest.mark.parametrize("name", ["check-changes", "provision"])

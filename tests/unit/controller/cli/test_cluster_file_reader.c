@@ -67,30 +67,32 @@ static void check_refusal(const char *place, const char *words, const char *cons
 }
 
 #define FILES(...) ((const char *const[]){ __VA_ARGS__, NULL })
-#define ASSERT_DECLARES(expected, ...) check_declarations(command_groups, expected, FILES(__VA_ARGS__))
+#define ASSERT_DECLARES(expected, ...)                                                             \
+    check_declarations(command_groups, expected, FILES(__VA_ARGS__))
 #define ASSERT_REFUSES(place, words, ...) check_refusal(place, words, FILES(__VA_ARGS__))
 
 TEST(every_kind_becomes_the_options_of_its_commands)
 {
-    ASSERT_DECLARES("owns=shop.* [cluster  log.retention.ms=7d]"
-                    " [topic shop.orders --partitions=12 retention.ms=3d accept=replication 3 to 1]"
-                    " [queue jobs --max-attempts=3 --lag-limit=2h] [group workers share.ordering=key]"
-                    " [schema s --file=base/order.avsc --compatibility=FULL]"
-                    " [user shop --password-env=SHOP] [ACL shop --producer=true --topic=a --topic=b]"
-                    " [quota  --for-user=shop producer_byte_rate=10MiB]",
-                    "owns: [shop.*]\n"
-                    "cluster: {config: {log.retention.ms: 7d}}\n"
-                    "topics:\n"
-                    "  shop.orders:\n"
-                    "    partitions: 12\n"
-                    "    config: {retention.ms: 3d}\n"
-                    "    accept: [replication 3 to 1]\n"
-                    "queues: {jobs: {max-attempts: 3, lag-limit: 2h}}\n"
-                    "groups: {workers: {config: {share.ordering: key}}}\n"
-                    "schemas: {s: {file: order.avsc, compatibility: FULL}}\n"
-                    "users: {shop: {password-env: SHOP}}\n"
-                    "acls: [{principal: shop, producer: true, deny: false, topic: [a, b]}]\n"
-                    "quotas: [{for-user: shop, producer_byte_rate: 10MiB}]\n");
+    ASSERT_DECLARES(
+        "owns=shop.* [cluster  log.retention.ms=7d]"
+        " [topic shop.orders --partitions=12 retention.ms=3d accept=replication 3 to 1]"
+        " [queue jobs --max-attempts=3 --lag-limit=2h] [group workers share.ordering=key]"
+        " [schema s --file=base/order.avsc --compatibility=FULL]"
+        " [user shop --password-env=SHOP] [ACL shop --producer=true --topic=a --topic=b]"
+        " [quota  --for-user=shop producer_byte_rate=10MiB]",
+        "owns: [shop.*]\n"
+        "cluster: {config: {log.retention.ms: 7d}}\n"
+        "topics:\n"
+        "  shop.orders:\n"
+        "    partitions: 12\n"
+        "    config: {retention.ms: 3d}\n"
+        "    accept: [replication 3 to 1]\n"
+        "queues: {jobs: {max-attempts: 3, lag-limit: 2h}}\n"
+        "groups: {workers: {config: {share.ordering: key}}}\n"
+        "schemas: {s: {file: order.avsc, compatibility: FULL}}\n"
+        "users: {shop: {password-env: SHOP}}\n"
+        "acls: [{principal: shop, producer: true, deny: false, topic: [a, b]}]\n"
+        "quotas: [{for-user: shop, producer_byte_rate: 10MiB}]\n");
 }
 
 TEST(a_new_option_or_command_needs_no_change_in_the_reader)
@@ -106,9 +108,10 @@ TEST(a_new_option_or_command_needs_no_change_in_the_reader)
     };
     struct command_group groups[64] = { { .name = "queue", .commands = commands } };
     for (size_t i = 0; command_groups[i].commands != NULL; i++) groups[i + 1] = command_groups[i];
-    check_declarations(groups, "[queue q --colour=red] [subscription q a --colour=blue]",
-                       FILES("queues: {q: {colour: red, subscriptions: {a: {colour: blue}, b: {}}}}",
-                             "queues: {q: {subscriptions: {b: null}}}"));
+    check_declarations(
+        groups, "[queue q --colour=red] [subscription q a --colour=blue]",
+        FILES("queues: {q: {colour: red, subscriptions: {a: {colour: blue}, b: {}}}}",
+              "queues: {q: {subscriptions: {b: null}}}"));
 }
 
 TEST(scalars_stay_text)
@@ -130,10 +133,11 @@ TEST(a_file_from_windows_gives_the_same_declarations)
 
 TEST(a_later_file_replaces_single_keys_and_null_removes_them)
 {
-    ASSERT_DECLARES("[topic a --partitions=2 --replication=3 x=1 z=4] [topic c] [topic d]",
-                    "topics: {a: {partitions: 1, config: {x: 1, y: 2, z: 3}}, b: {}, c: {partitions: 1}}",
-                    "topics: {a: {partitions: 2, replication: 3, config: {y: null, z: 4}}, b: ~, d: {}}",
-                    "topics:\n  a:\n  c: {partitions: null}\n");
+    ASSERT_DECLARES(
+        "[topic a --partitions=2 --replication=3 x=1 z=4] [topic c] [topic d]",
+        "topics: {a: {partitions: 1, config: {x: 1, y: 2, z: 3}}, b: {}, c: {partitions: 1}}",
+        "topics: {a: {partitions: 2, replication: 3, config: {y: null, z: 4}}, b: ~, d: {}}",
+        "topics:\n  a:\n  c: {partitions: null}\n");
     ASSERT_DECLARES("[topic a]", "topics: {a: {partitions: 1}}", "topics: {a: null}",
                     "topics: {a: {}}");
 }
@@ -167,18 +171,20 @@ TEST(files_reach_only_the_clusters_that_all_of_them_list)
 
 TEST(a_path_is_relative_to_the_file_that_has_it)
 {
-    ASSERT_DECLARES("[schema s --file=base/s.avsc] [schema t --file=t.avsc]"
-                    " [user u --password-file=/run/u]",
-                    "schemas: {s: {file: s.avsc}, t: {file: x}}\nusers: {u: {password-file: /run/u}}",
-                    "schemas: {t: {file: t.avsc}}");
+    ASSERT_DECLARES(
+        "[schema s --file=base/s.avsc] [schema t --file=t.avsc]"
+        " [user u --password-file=/run/u]",
+        "schemas: {s: {file: s.avsc}, t: {file: x}}\nusers: {u: {password-file: /run/u}}",
+        "schemas: {t: {file: t.avsc}}");
 }
 
 TEST(aliases_are_copies_that_a_later_file_changes_separately)
 {
-    ASSERT_DECLARES("[topic a --partitions=1 x=2] [topic b --partitions=5 x=1] [topic c x=1]",
-                    "x-small: &small {partitions: 1, config: {x: 1}}\n"
-                    "topics: {a: *small, b: {partitions: 5, <<: *small}, c: {<<: [*small], partitions: null}}",
-                    "topics: {a: {config: {x: 2}}}");
+    ASSERT_DECLARES(
+        "[topic a --partitions=1 x=2] [topic b --partitions=5 x=1] [topic c x=1]",
+        "x-small: &small {partitions: 1, config: {x: 1}}\n"
+        "topics: {a: *small, b: {partitions: 5, <<: *small}, c: {<<: [*small], partitions: null}}",
+        "topics: {a: {config: {x: 2}}}");
 }
 
 TEST(an_unknown_key_is_reported_with_its_place_and_the_nearest_key)

@@ -1,0 +1,72 @@
+"""Follows docs/operations/cluster-files.md, and applies the example of the reference."""
+
+import os
+import subprocess
+
+import yaml
+from cluster import ACCEPTS_ACLS, HOST, build_bin, free_ports
+from manual.doc_pages import code_blocks
+
+
+def shell(script, directory, **variables):
+    environment = {"PATH": f"{build_bin()}:{os.environ['PATH']}", "HOME": str(directory),
+                   "SHOP_PASSWORD": "a password for this test", **variables}
+    return subprocess.run(["bash", "-e", "-c", script], cwd=directory, env=environment, stdin=subprocess.DEVNULL,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+
+
+def replace(path, old, new):
+    assert old in path.read_text()
+    path.write_text(path.read_text().replace(old, new))
+
+
+def test_a_repository_with_two_environments_is_checked_and_applied(start_cluster, tmp_path):
+    clusters = {name: start_cluster(controllers=1, brokers=1, settings=[ACCEPTS_ACLS])
+                for name in ("staging", "production")}
+    staging, production = clusters.values()
+    *files, workflow = code_blocks("docs/operations/cluster-files.md", "yaml")
+    for text in files:
+        (tmp_path / text.split()[1]).write_text(text)
+    steps = [step for step in yaml.safe_load(workflow)["jobs"]["cluster"]["steps"] if "run" in step]
+
+    def run_job(event, name):
+        script = "\n".join(step["run"] for step in steps if f"'{event}'" in step.get("if", f"'{event}'"))
+        return shell(script, tmp_path, NAME=name,
+                     CLIENT=f"bootstrap.servers={clusters[name]['broker1'].address('kafka')}")
+
+    (by_hand,) = code_blocks("docs/operations/cluster-files.md", "sh")
+    done = shell(f"flotilla profile create staging --bootstrap {staging['broker1'].address('kafka')}\n{by_hand}",
+                 tmp_path)
+    assert done.returncode == 0, done.stdout
+    assert "tester" in staging.flotilla("acl", "list")
+
+    done = run_job("pull_request", "production")
+    assert done.returncode == 0 and "+ topic create shop.orders" in done.stdout, done.stdout
+    assert "shop" not in production.flotilla("topic", "list")
+    done = run_job("push", "production")
+    assert done.returncode == 0, done.stdout
+    assert [len(each.topic("shop.orders")["partitions"]) for each in (staging, production)] == [2, 12]
+    assert "tester" not in production.flotilla("acl", "list")
+
+    (tmp_path / "staging.yaml").write_text("")
+    staging.flotilla("produce", "shop.orders", "--format", "%d %v", stdin="1000 an old order\n")
+    replace(tmp_path / "shop.yaml", "7d", "3d")
+    done = run_job("pull_request", "staging")
+    assert done.returncode == 1 and "accept: [retention.ms 7d to 3d]" in done.stdout, done.stdout
+    replace(tmp_path / "shop.yaml", "3d}", "3d}, accept: [retention.ms 7d to 3d]")
+    done = run_job("push", "staging")
+    assert done.returncode == 0, done.stdout
+    assert "tester" not in staging.flotilla("acl", "list")
+    assert "259200000" in staging.flotilla("topic", "config", "shop.orders", "-o", "json")
+
+
+def test_the_example_of_the_reference_is_applied_and_its_mistake_reported(tmp_path):
+    example = code_blocks("docs/reference/cluster-file.md", "yaml")[0]
+    (tmp_path / "shop.yaml").write_text(example)
+    (tmp_path / "order.avsc").write_text('{"type": "record", "name": "Order", "fields": []}')
+    done = shell("flotilla dev --port 0 --dir data --apply shop.yaml --init 'flotilla diff --check shop.yaml; exit 42'",
+                 tmp_path)
+    assert "--init exited with status 42" in done.stdout, done.stdout
+    replace(tmp_path / "shop.yaml", "partitions", "partitons")
+    done = shell(f"flotilla diff shop.yaml --controllers {HOST}:{free_ports(1)}", tmp_path)
+    assert (done.returncode, [done.stdout]) == (2, code_blocks("docs/reference/cluster-file.md", "text"))

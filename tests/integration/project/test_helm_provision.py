@@ -1,0 +1,154 @@
+"""The chart's hook provision, with its mounts, over several releases on one secure cluster."""
+
+import base64
+import gzip
+import itertools
+import json
+
+import pytest
+import yaml
+from cluster import ROOT, build_bin, free_ports, local_cluster
+from hosts.chart import Pod, has_helm, render, run, template
+
+pytestmark = pytest.mark.skipif(not has_helm(), reason="Helm is not installed")
+
+SINGLE = {"controller": {"replicas": 1}, "broker": {"replicas": 1}}
+ODD_NAME = "o'neil $(id) <\"\\n&> a=b"
+
+
+def user(name):
+    return {"name": name, "passwordSecret": {"name": "passwords", "key": name}}
+
+
+def reader(name, topic="ledger"):
+    return {"principal": name, "consumer": True, "topics": [topic], "groups": ["readers"]}
+
+
+class Releases:
+    def __init__(self, cluster, directory):
+        self.cluster = cluster
+        self.pods = (directory / f"pod-{n}" for n in itertools.count())
+        self.password_file = directory / "password"
+        self.password_file.touch(0o600)
+        self.passwords = {name: f"{name}'s password" for name in ("billing", "vendor")}
+
+    def attempt(self, helm_records=(), **values):
+        admin = self.cluster.certs / "admin"
+        secrets = {"my-log-admin": {key: (admin / file).read_bytes() for key, file in
+                                    (("ca.crt", "ca.pem"), ("tls.crt", "cert.pem"), ("tls.key", "key.pem"))},
+                   "passwords": {name: text.encode() for name, text in self.passwords.items()}}
+        pod = Pod(render(**SINGLE, **values), "my-log-provision", secrets, next(self.pods))
+        (pod.directory / "releases").mkdir()
+        for revision, record in enumerate(helm_records, 1):
+            (pod.directory / f"releases/v{revision}").write_bytes(record)
+        return run(*pod.command, FLOTILLA_CONTROLLERS=self.cluster.controller_addresses,
+                   FLOTILLA_CERTS=str(pod.directory / "admin"))
+
+    def install(self, **values):
+        done = self.attempt(**values)
+        assert done.returncode == 0, done.stdout + done.stderr
+
+    def flotilla(self, *words, stdin=""):
+        done = run("flotilla", *words, "--controllers", self.cluster.controller_addresses,
+                   "--certs", self.cluster.certs / "admin", stdin=stdin)
+        assert done.returncode == 0, done.stderr
+        return done.stdout
+
+    def principals(self):
+        acls = json.loads(self.flotilla("acl", "list", "-o", "json"))
+        return {each["principal"].removeprefix("User:") for each in acls} - {"*"}
+
+    def may(self, name, password, *words):
+        self.password_file.write_text(password)
+        done = run("flotilla", *words, "--bootstrap", self.cluster["broker1"].address("kafka"), "--user", name,
+                   "--password-file", self.password_file, "--ca", self.cluster.certs / "ca.pem", stdin="a record\n")
+        return done.returncode == 0
+
+
+@pytest.fixture
+def releases(tmp_path):
+    cluster = local_cluster.Cluster.make(tmp_path / "cluster", 1, 1, free_ports(), (), build_bin(), secure=True)
+    try:
+        cluster.up()
+        yield Releases(cluster, tmp_path)
+    finally:
+        cluster.down()
+
+
+def test_a_release_revokes_what_it_drops_and_nothing_else(releases):
+    releases.install()
+    assert "__flotilla_chart" not in releases.flotilla("topic", "list")
+    releases.flotilla("topic", "create", "ledger")
+    releases.flotilla("acl", "add", "auditor", "--operation", "read", "--topic", "ledger")
+    releases.flotilla("user", "create", "auditor", stdin="made by hand\n")
+    ledger = {"name": "ledger", "config": {"retention.ms": -1}}
+    releases.install(topics=[ledger | {"config": {"retention.ms": -1, "max.message.bytes": 77777}}, {"name": "old"}],
+                     users=[user("billing"), user("vendor")],
+                     acls=[reader("billing"), reader("vendor"), reader(ODD_NAME)])
+    leaked, vendors = releases.passwords.values()
+    assert releases.may("billing", leaked, "consume", "ledger") and releases.may("vendor", vendors, "consume", "ledger")
+    assert "77777" in releases.flotilla("topic", "config", "ledger", "-o", "json")
+
+    releases.passwords["billing"] = "a new password"
+    releases.install(topics=[ledger], users=[user("billing")], acls=[reader("billing")])
+    assert releases.may("billing", "a new password", "consume", "ledger")
+    assert not releases.may("billing", leaked, "consume", "ledger")
+    assert releases.principals() == {"auditor", "billing"}
+    assert "vendor" not in releases.flotilla("user", "list")
+    assert "77777" not in releases.flotilla("topic", "config", "ledger", "-o", "json")
+
+    releases.flotilla("acl", "add", "vendor", "--operation", "read", "--topic", "ledger")
+    releases.install()
+    assert releases.principals() == {"auditor", "vendor"}
+    assert [each["user"] for each in json.loads(releases.flotilla("user", "list", "-o", "json"))] == ["auditor"]
+    assert {"ledger", "old"} <= set(releases.flotilla("topic", "list").split())
+
+
+def test_what_a_failed_release_has_granted_is_revoked_by_the_next(releases):
+    releases.install(topics=[{"name": "ledger", "partitions": 2}], acls=[reader("billing")])
+    done = releases.attempt(topics=[{"name": "ledger", "partitions": 1}], acls=[reader("billing"), reader("vendor")])
+    assert done.returncode == 1 and "does not match" in done.stderr and "partitions" in done.stderr
+    done = releases.attempt(topics=[{"name": "ledger", "config": {"retention.sm": 1}}], acls=[reader("intern")])
+    assert done.returncode == 1 and "topics[0]" in done.stderr
+    assert releases.principals() == {"billing", "vendor"}
+    releases.install(acls=[reader("billing")])
+    assert releases.principals() == {"billing"}
+
+
+def test_cluster_files_are_applied_with_their_secrets_and_below_the_values(releases):
+    releases.install(users=[user("billing")])
+    text = yaml.safe_dump({"topics": {"ledger": {"partitions": 2}}, "queues": {"jobs": {}},
+                           "users": {"billing": {"password-file": "/etc/flotilla/secrets/passwords/vendor"}},
+                           "acls": [{"principal": "billing", "producer": True, "topic": "*"}]})
+    releases.install(secretMounts=["passwords"], clusterFiles=[{"name": "shop.yaml", "text": text}],
+                     topics=[{"name": "ledger", "partitions": 3}])
+    assert len(json.loads(releases.flotilla("topic", "offsets", "ledger", "-o", "json"))) == 3
+    assert "jobs" in releases.flotilla("queue", "list")
+    assert releases.may("billing", releases.passwords["vendor"], "produce", "ledger")
+    assert not releases.may("billing", releases.passwords["vendor"], "produce", "__flotilla_chart")
+    releases.install()
+    assert releases.principals() == set()
+
+
+def helm_record(chart, status, **values):
+    """The part of Helm's Secret that the hook reads, escaped as Go does it."""
+    hooks = [{"name": yaml.safe_load(text)["metadata"]["name"], "kind": "Job", "manifest": text}
+             for text in template(SINGLE | values, chart).stdout.split("\n---\n") if "\nkind: Job\n" in text]
+    text = json.dumps({"name": "my-log", "info": {"status": status}, "hooks": hooks}, separators=(",", ":"))
+    return base64.b64encode(gzip.compress(text.translate({ord(c): f"\\u{ord(c):04x}" for c in "<>&"}).encode()))
+
+
+def test_the_access_that_the_chart_of_0_7_0_has_granted_is_revoked(releases, tmp_path):
+    done = run("sh", "-ec", 'git -C "$1" archive fcaa5580 configs/helm/flotilla | tar -x -C "$2"', "sh", ROOT, tmp_path)
+    if done.returncode != 0:
+        pytest.skip("this checkout lacks the commit of 0.7.0")
+    chart = tmp_path / "configs/helm/flotilla"
+    old = {"users": [user("billing"), user("vendor")],
+           "acls": [reader("billing"), reader("vendor") | {"topics": ["a", "b"], "prefixed": True}, reader(ODD_NAME)]}
+    releases.install(chart=chart, **old)
+    releases.flotilla("acl", "add", "auditor", "--consumer", "--topic", "ledger", "--group", "readers")
+    assert releases.principals() == {"auditor", "billing", "vendor", ODD_NAME}
+    records = [helm_record(chart, "superseded", acls=[reader("auditor")]), helm_record(chart, "deployed", **old)]
+    releases.install(helm_records=records, users=[user("billing")], acls=[reader("billing")])
+    assert releases.principals() == {"auditor", "billing"}
+    assert "vendor" not in releases.flotilla("user", "list")
