@@ -152,6 +152,9 @@ static bool refuse_syntax(struct parsing *p)
     int context_line = yaml_fault_mark(p->parser.context_mark).line;
     if (context != NULL && strstr(context, "an alias") != NULL)
         err_set(&what, "not valid YAML: put a text that begins with * in quotes");
+    else if (strstr(p->parser.problem, "cannot start any token") != NULL)
+        err_set(&what, "not valid YAML: a text begins with `, @, %% or a tab; remove a Markdown "
+                       "fence, indent with spaces, or put the text in quotes");
     yaml_fault_add_hidden_cause(p->text, line, &what);
     if (context != NULL && context_line != line)
         err_set(p->err, "%s:%d: %s (%s from line %d)", p->file, line, what.text, context,

@@ -240,6 +240,7 @@ TEST(a_mistake_names_its_line_and_cause)
         { "topics:\n  {{ name }}: {}", "templates" },
         { "topics:\n  \xe9: {}", "UTF-8" },
         { "topics: {}\n--- {}", "second YAML document" },
+        { "\n```yaml\ntopics: {}", "Markdown fence" },
         { "owns:\n- a*b", "has a * before its end" },
     };
     for (size_t i = 0; i < sizeof mistakes / sizeof *mistakes; i++)
