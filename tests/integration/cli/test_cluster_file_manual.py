@@ -2,6 +2,7 @@
 
 import os
 import subprocess
+import time
 
 import yaml
 from cluster import ACCEPTS_ACLS, HOST, build_bin, free_ports
@@ -49,7 +50,8 @@ def test_a_repository_with_two_environments_is_checked_and_applied(start_cluster
     assert "tester" not in production.flotilla("acl", "list")
 
     (tmp_path / "staging.yaml").write_text("")
-    staging.flotilla("produce", "shop.orders", "--format", "%d %v", stdin="1000 an old order\n")
+    five_days_ago_ms = int(time.time() - 5 * 86400) * 1000
+    staging.flotilla("produce", "shop.orders", "--format", "%d %v", stdin=f"{five_days_ago_ms} an old order\n")
     replace(tmp_path / "shop.yaml", "7d", "3d")
     done = run_job("pull_request", "staging")
     assert done.returncode == 1 and "accept: [retention.ms 7d to 3d]" in done.stdout, done.stdout
