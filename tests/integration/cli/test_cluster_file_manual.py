@@ -2,10 +2,9 @@
 
 import os
 import subprocess
-import time
 
 import yaml
-from cluster import ACCEPTS_ACLS, HOST, build_bin, free_ports
+from cluster import ACCEPTS_ACLS, HOST, build_bin, eventually, free_ports
 from manual.doc_pages import code_blocks
 
 
@@ -50,16 +49,16 @@ def test_a_repository_with_two_environments_is_checked_and_applied(start_cluster
     assert "tester" not in production.flotilla("acl", "list")
 
     (tmp_path / "staging.yaml").write_text("")
-    five_days_ago_ms = int(time.time() - 5 * 86400) * 1000
-    staging.flotilla("produce", "shop.orders", "--format", "%d %v", stdin=f"{five_days_ago_ms} an old order\n")
-    replace(tmp_path / "shop.yaml", "7d", "3d")
-    done = run_job("pull_request", "staging")
-    assert done.returncode == 1 and "accept: [retention.ms 7d to 3d]" in done.stdout, done.stdout
-    replace(tmp_path / "shop.yaml", "3d}", "3d}, accept: [retention.ms 7d to 3d]")
+    staging.flotilla("produce", "shop.orders", stdin="an order\n")
+    replace(tmp_path / "shop.yaml", "7d", "1s")
+    eventually("the record is older than the retention", lambda: run_job("pull_request", "staging").returncode == 1, 60)
+    done = run_job("push", "staging")
+    assert done.returncode == 1 and "accept: [retention.ms 7d to 1s]" in done.stdout, done.stdout
+    replace(tmp_path / "shop.yaml", "1s}", "1s}, accept: [retention.ms 7d to 1s]")
     done = run_job("push", "staging")
     assert done.returncode == 0, done.stdout
     assert "tester" not in staging.flotilla("acl", "list")
-    assert "259200000" in staging.flotilla("topic", "config", "shop.orders", "-o", "json")
+    assert "retention.ms: 1s" in staging.flotilla("export", "shop.orders")
 
 
 def test_the_example_of_the_reference_is_applied_and_its_mistake_reported(tmp_path):

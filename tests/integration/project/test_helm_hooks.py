@@ -63,7 +63,10 @@ def test_the_acls_of_a_group_wait_until_the_brokers_read_groups(start_cluster):
         broker.stop()
         (cluster.folder / "common.yaml").write_text(
             f"oauth: {{jwks: 'https://{HOST}:{free_ports(1)}/keys', issuer: shop, audience: log, groups_claim: g}}\n")
-        cluster.settings.append("broker1:listeners.kafka.authentication=OAUTHBEARER")
+        # The hook has no certificate here, so it stays anonymous on the first listener.
+        cluster.settings += [f"broker1:{setting}" for setting in (
+            "listeners.tokens.kind=kafka", f"listeners.tokens.bind={HOST}:{free_ports(1)}",
+            "listeners.tokens.authentication=OAUTHBEARER", "super_users=User:ANONYMOUS")]
         broker.start()
         assert hook.result().returncode == 0, hook.result().stderr
     assert "Group:/interns" in cluster.flotilla("acl", "list")
