@@ -352,9 +352,16 @@ static void add_listed_groups(void *arg, int32_t broker,
         struct slice queue = queue_name_before(id, SQS_GROUP_SUFFIX);
         if (queue.n > 0 && c->responses_n == 0) forget_counts(row_of(c, queue, true), false);
         if (queue.n == 0 && queue_name_before(id, REDRIVE_GROUP_SUFFIX).n == 0 &&
-            queue_name_before(id, FEED_GROUP_SUFFIX).n == 0 && get_by(c->queue_groups, id) == NULL)
+            get_by(c->queue_groups, id) == NULL)
             (void)row_of(c, id, false);
     }
+}
+
+/* It has no workers, and is shown as the subscriptions of its queue. */
+static bool is_feed_group(const json_t *row)
+{
+    struct slice name = show_string(json_object_get(row, "queue"));
+    return !queue_is_sqs(row) && queue_name_before(name, FEED_GROUP_SUFFIX).n > 0;
 }
 
 static json_t *finished_rows(struct census *c)
@@ -365,6 +372,7 @@ static json_t *finished_rows(struct census *c)
          it = json_object_iter_next(c->rows, it)) {
         json_t *row = json_object_iter_value(it);
         if (wanted != NULL && !json_equal(wanted, json_object_get(row, "queue"))) continue;
+        if (is_feed_group(row)) continue;
         if (c->may_miss_topics &&
             slice_equal_text(show_string(json_object_get(row, "type")), "share"))
             forget_counts(row, false);

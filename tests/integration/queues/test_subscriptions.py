@@ -123,7 +123,7 @@ def test_what_cannot_be_subscribed_is_refused_with_its_cause_and_stores_nothing(
         ("picky", "plain", "--delivery", "envelope"): "Only an SNS topic",
         ("picky", "plain", "--filter", "{kind: paid}"): "FilterPolicy",
         ("picky", "plain", "--filter", '{"kind": "paid"}'): "FilterPolicy",
-        ("picky", "plain", "--filter", '{"k": ["%s"]}' % ("x" * 40000)): "32000 bytes",
+        ("picky", "plain", "--filter", '{"k": ["%s"]}' % ("x" * 32100)): "32000 bytes",
     }.items():
         assert cause in refusal(cluster, "queue", "subscribe", *words), words[:3]
     assert alter(cluster, "picky", APPEND, "~plain?scope=body") == RESOURCE_NOT_FOUND

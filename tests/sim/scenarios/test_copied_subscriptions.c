@@ -28,7 +28,7 @@ static void run_at(struct served_cluster *c, const char *command)
 static void expect_target_to_refuse(const char *command, const char *words)
 {
     struct sim_operator op = { TARGET->f, .admin = TARGET->admin };
-    assert_int_not_equal(operator_runs(&op, "%s", command), 0);
+    if (operator_runs(&op, "%s", command) == 0) fail_msg("%s succeeded: %s", command, op.output);
     expect_words(slice_of_text(op.error), words);
 }
 
@@ -79,11 +79,19 @@ static void mirror_subscription(const char *options)
     flotilla_run(TARGET->f, 20000);
 }
 
+static void migrate_subscription(const char *topics)
+{
+    mirror_story_begin(1, NULL, NULL);
+    subscribe_jobs(SOURCE, "");
+    start_mirror(topics, "");
+    flotilla_run(TARGET->f, 20000);
+}
+
 /* ---- mirrors ---- */
 
 TEST(planned_switch_and_return_deliver_each_record_once)
 {
-    mirror_subscription(" --standby");
+    mirror_subscription("");
     publish_orders(SOURCE, 10, 5);
     expect_jobs_up_to(TARGET, "jobs", 15);
     run_at(TARGET, "mirror status m --check");
@@ -102,7 +110,7 @@ TEST(planned_switch_and_return_deliver_each_record_once)
 
 TEST(failover_delivers_the_records_whose_delivery_was_not_copied)
 {
-    mirror_subscription(" --standby");
+    mirror_subscription("");
     steer(ALTER_MIRROR_ACTION_PAUSE, "jobs");
     flotilla_run(TARGET->f, 3000);
     publish_orders(SOURCE, 10, 5);
@@ -137,17 +145,17 @@ static void expect_other_end_to_be_added(const char *options)
 
 TEST(standby_of_a_queue_adds_its_topic)
 {
-    expect_other_end_to_be_added(" --standby --topic jobs --group none");
+    expect_other_end_to_be_added(" --topic jobs --group none");
 }
 
 TEST(standby_of_a_topic_adds_its_subscribers)
 {
-    expect_other_end_to_be_added(" --standby --topic orders --group none");
+    expect_other_end_to_be_added(" --topic orders --group none");
 }
 
 TEST(migration_of_a_topic_fails_its_check_until_the_subscriber_is_excluded)
 {
-    mirror_subscription(" --topic orders");
+    migrate_subscription("orders");
     expect_target_to_refuse("mirror status m --check", "subscribes to a selected topic");
     run_at(TARGET, "mirror update m --exclude-topic jobs --yes");
     flotilla_run(TARGET->f, 20000);
@@ -156,7 +164,7 @@ TEST(migration_of_a_topic_fails_its_check_until_the_subscriber_is_excluded)
 
 TEST(queue_that_is_promoted_without_its_topic_is_not_fed_by_a_namesake)
 {
-    mirror_subscription(" --topic jobs");
+    migrate_subscription("jobs");
     expect_target_to_refuse("mirror status m --check", "a selected queue subscribes to it");
     run_at(TARGET, "mirror update m --exclude-topic orders --yes");
     fill(TARGET, "orders", 1);
@@ -167,7 +175,7 @@ TEST(queue_that_is_promoted_without_its_topic_is_not_fed_by_a_namesake)
 
 TEST(copy_follows_an_unsubscribe_and_takes_no_local_subscriber)
 {
-    mirror_subscription(" --standby");
+    mirror_subscription("");
     assert_true(is_subscribed_here("jobs"));
     run_at(TARGET,
            "topic create local --partitions 1 --wait --config " TOPIC_QUEUE_RETENTION "=true");

@@ -47,9 +47,9 @@ TEST(every_byte_of_a_value_survives_and_cannot_add_an_attribute)
 {
     char bytes[300] = "&owner=root;other%41 ";
     for (size_t c = 1, n = strlen(bytes); c < 256; c++) bytes[n++] = (char)c;
-    struct subscription_change change = {
-        { .topic = slice_of_text("t"), .filter = slice_of_text(bytes) }, SUBSCRIPTION_FILTER
-    };
+    struct subscription_change change = { .to = { .topic = slice_of_text("t"),
+                                                  .filter = slice_of_text(bytes) },
+                                          .named = SUBSCRIPTION_FILTER };
     const char *list = changed("", TOPIC_LIST_APPEND, subscription_change_text(&change, &lists));
     struct subscriptions all;
     assert_null(strchr(list, '\n'));

@@ -40,8 +40,10 @@ TEST(every_default_is_valid_and_equals_the_default_config)
         assert_string_equal(text.text, o->preset);
         assert_string_equal(parse(o->name, o->preset), o->preset);
         int32_t level = topic_value_feature_level(o, o->preset);
-        bool is_new =
-            strcmp(o->name, TOPIC_FENCED_BY) == 0 || strcmp(o->name, TOPIC_SILENCE_LIMIT) == 0;
+        bool is_new = strcmp(o->name, TOPIC_FENCED_BY) == 0 ||
+                      strcmp(o->name, TOPIC_SILENCE_LIMIT) == 0 ||
+                      strcmp(o->name, TOPIC_QUEUE_SUBSCRIPTIONS) == 0 ||
+                      strstr(o->name, ".sns.") != NULL || strstr(o->name, ".sqs.policy") != NULL;
         assert_int_equal(level, is_new ? FEATURE_LEVEL_8 : FEATURE_LEVEL_7);
         of_queues += topic_option_is_queue(o);
         assert_true(i == 0 || strcmp(topic_option(i - 1)->name, o->name) < 0);
