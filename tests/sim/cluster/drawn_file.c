@@ -59,6 +59,7 @@ static void draw_topic(struct drawing *d, int number)
     if (draws(d, 40)) add_key(d, object, DRAW(d, replication));
     text_put(&d->text, "config: {");
     const struct drawn_key *age = draws(d, 75) ? DRAW(d, retention) : NULL;
+    if (draws(d, 20)) age = retention; /* so that most seeds shorten the retention of some topic */
     if (age != NULL) add_key(d, object, age);
     d->file.has_short_retention[number] = age == retention;
     if (draws(d, 75)) add_key(d, object, DRAW(d, others));
@@ -100,6 +101,8 @@ static void draw_queue(struct drawing *d, const char *name, const char *dead_let
         { "deduplicate-by: content", "flotilla.queue.sqs.content.deduplication=true" },
         { "deduplication-scope: group", "flotilla.queue.sqs.deduplication.scope=messageGroup" },
     };
+    static const char *const subscriptions[] = { "{}", "{filter: '{\"kind\": [\"paid\"]}'}",
+                                                 "{filter: '{\"n\": [1]}', filter-on: body}" };
     char topic[64], group[64];
     snprintf(topic, sizeof topic, "topic %s", name);
     snprintf(group, sizeof group, "group %s.sqs", name);
@@ -109,7 +112,10 @@ static void draw_queue(struct drawing *d, const char *name, const char *dead_let
     text_add(&d->text, "  %s: {", name);
     if (draws(d, 75)) add_key(d, topic, DRAW(d, of_topic));
     if (draws(d, 50)) add_key(d, group, DRAW(d, of_group));
-    if (slice_has_suffix(slice_of_text(name), ".fifo")) add_key(d, topic, DRAW(d, of_fifo));
+    if (slice_has_suffix(slice_of_text(name), ".fifo"))
+        add_key(d, topic, DRAW(d, of_fifo));
+    else if (draws(d, 40))
+        text_add(&d->text, "subscriptions: {shop.t0: %s}, ", *DRAW(d, subscriptions));
     if (dead_letters != NULL) {
         text_add(&d->text, "dead-letters: %s, ", dead_letters);
         declared_state_add(d->file.expected, "%s errors.deadletterqueue.topic.name=%s", group,

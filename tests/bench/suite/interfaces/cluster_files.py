@@ -7,7 +7,7 @@ from pathlib import Path
 from suite.interfaces.access import ALLOW, LITERAL, READ, TOPIC, shows_acls
 from suite.interfaces.metadata import RETENTION, TOPIC_RESOURCE
 from suite.interfaces.site import Site
-from suite.interfaces.trial import Feature, Trial, changes, expect, lists, names_in, reads, topped_up
+from suite.interfaces.trial import Action, Feature, Side, Trial, changes, expect, lists, names_in, reads, topped_up
 
 READERS = [f"reader{number}" for number in range(5)]
 ACLS_PER_REQUEST = 10_000
@@ -34,6 +34,17 @@ def is_created(trial: Trial) -> bool:
     return set(trial.names) <= names_in(trial.site.metadata()) & names_in(shows_acls(trial.site))
 
 
+def creates(action: Action, prepare: Action = lambda _: None) -> Side:
+    """It deletes its objects afterwards, so that every side and size begins with an empty cluster."""
+    def side(trial: Trial) -> None:
+        changes(action, is_created, prepare)(trial)
+        trial.site.cli("topic delete --wait --yes", *trial.names)
+        for reader in READERS:
+            trial.site.cli("acl delete --all --yes", reader)
+
+    return side
+
+
 def read_in_bulk(trial: Trial) -> object:
     for some in itertools.batched(trial.prepared, TOPICS_PER_REQUEST, strict=False):
         trial.site.ask("DescribeConfigs", 4, resources=[{"type": TOPIC_RESOURCE, "name": name} for name in some])
@@ -48,8 +59,8 @@ def diffs(trial: Trial) -> None:
 
 FEATURES = (
     Feature("apply-file", 200, "topics", {
-        "kafka": changes(lambda t: create_in_bulk(t.site, t.names), is_created),
-        "cli": changes(lambda t: t.site.cli("apply", f"{t.name}.yaml"), is_created, lambda t: write_file(t, t.names))}),
+        "kafka": creates(lambda t: create_in_bulk(t.site, t.names)),
+        "cli": creates(lambda t: t.site.cli("apply", f"{t.name}.yaml"), lambda t: write_file(t, t.names))}),
     Feature("read-as-file", 200, "topics", prepare=topped_up(create_in_bulk), sides={
         "kafka": lists(read_in_bulk),
         "cli-diff": diffs,
