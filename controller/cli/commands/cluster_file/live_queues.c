@@ -79,10 +79,9 @@ void live_declare_queue(struct live_reading *r, const struct topic_settings *top
 /* Whether an option expresses the setting, or every new queue has it. */
 static bool is_expressed(const struct source_setting *s)
 {
-    static const char *const implied[] = { "cleanup.policy",        "max.message.bytes",
-                                           TOPIC_QUEUE_DEDUPLICATE, TOPIC_QUEUE_GROUP,
-                                           TOPIC_QUEUE_RETENTION,   TOPIC_QUEUE_SUBSCRIPTIONS,
-                                           SQS_SETTING_REDRIVE_ARN };
+    static const char *const implied[] = { "max.message.bytes",       TOPIC_QUEUE_DEDUPLICATE,
+                                           TOPIC_QUEUE_GROUP,         TOPIC_QUEUE_RETENTION,
+                                           TOPIC_QUEUE_SUBSCRIPTIONS, (SQS_SETTING_REDRIVE_ARN) };
     const struct topic_option *option = topic_option_find(s->name);
     for (size_t i = 0; i < sizeof implied / sizeof *implied; i++)
         if (slice_equal_text(s->name, implied[i])) return true;
