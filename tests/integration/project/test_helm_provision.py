@@ -4,6 +4,7 @@ import base64
 import gzip
 import itertools
 import json
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 import yaml
@@ -153,3 +154,14 @@ def test_the_access_that_the_chart_of_0_7_0_has_granted_is_revoked(releases, tmp
     releases.install(helm_records=records, users=[user("billing")], acls=[reader("billing")])
     assert releases.principals() == {"auditor", "billing"}
     assert "vendor" not in releases.flotilla("user", "list")
+
+
+def test_the_two_jobs_of_a_subchart_may_run_at_once_on_an_insecure_cluster(start_cluster, tmp_path):
+    cluster = start_cluster(controllers=1, brokers=1)
+    objects = render(dev=True, topics=[{"name": f"t{n}"} for n in range(5)],
+                     clusterFiles=[{"name": "a.yaml", "text": "queues: {jobs: {subscriptions: {t0: {}}}}"}])
+    pods = [Pod(objects, "my-log-provision", {}, tmp_path / name) for name in ("hook", "job")]
+    with ThreadPoolExecutor() as pool:
+        for done in pool.map(lambda pod: run(*pod.command, FLOTILLA_CONTROLLERS=cluster.controller_addresses), pods):
+            assert done.returncode == 0, done.stderr
+    assert list(yaml.safe_load(cluster.flotilla("export"))["queues"]["jobs"]["subscriptions"]) == ["t0"]
