@@ -46,6 +46,7 @@ struct forward_sender {
     uint64_t target_end_offset;
     uint64_t progress_ms;
     enum forward_wait failure; /* the latest since then */
+    bool has_met_full_queue;   /* in that failure */
     struct forward_originals originals;
     struct partition_read download;
     struct forward_part part;
@@ -76,9 +77,20 @@ static void on_pause_over(struct env_timer *t)
     build(CONTAINER_OF(t, struct forward_sender, timer));
 }
 
+/* That is back-pressure and no fault of the cluster. The target reports queue_full or its low disk. */
+static bool waits_for_full_queue(const struct forward_sender *s)
+{
+    if (s->failure != FORWARD_WAIT_TARGET_FULL) return false;
+    const struct cluster_topic *t =
+        cluster_topic_by_name(s->forwarder->opts.cluster, s->open->intent.target);
+    return t != NULL && t->config.has_queue_retention && t->config.retention_bytes >= 0;
+}
+
 static void pause_after(struct forward_sender *s, enum forward_wait failure)
 {
     s->failure = failure;
+    s->has_met_full_queue =
+        waits_for_full_queue(s); /* the limit may be gone before the next attempt */
     s->state = SENDER_PAUSED;
     env_timer_start(env_of(s), &s->timer,
                     s->build_result == STATUS_DENIED ? UNCOPIED_RETRY_MS : FORWARD_RETRY_MS,
@@ -357,19 +369,10 @@ bool forward_sender_is_sending_below(const struct forward_sender *s, uint64_t of
            s->originals.log_start_offset < offset;
 }
 
-/* That is back-pressure and no fault of the cluster. The target reports queue_full or its low disk. */
-static bool waits_for_full_queue(const struct forward_sender *s)
-{
-    if (s->failure != FORWARD_WAIT_TARGET_FULL) return false;
-    const struct cluster_topic *t =
-        cluster_topic_by_name(s->forwarder->opts.cluster, s->open->intent.target);
-    return t != NULL && t->config.has_queue_retention && t->config.retention_bytes >= 0;
-}
-
 enum forward_wait forward_sender_wait(const struct forward_sender *s)
 {
     if (env_now_ms(env_of(s)) - s->progress_ms < STALLED_MS) return FORWARD_WAIT_NONE;
-    if (waits_for_full_queue(s)) return FORWARD_WAIT_NONE;
+    if (s->failure == FORWARD_WAIT_TARGET_FULL && s->has_met_full_queue) return FORWARD_WAIT_NONE;
     if (s->failure != FORWARD_WAIT_NONE) return s->failure;
     return s->state == SENDER_CALLING ? FORWARD_WAIT_TARGET_UNAVAILABLE
                                       : FORWARD_WAIT_SOURCE_UNREADABLE;

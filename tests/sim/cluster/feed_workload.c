@@ -233,15 +233,23 @@ static void check_message(struct feed_workload *w, enum queue queue, const char 
 static bool check_queue(struct feed_workload *w, enum queue queue, uint64_t *messages)
 {
     uint64_t ends[WRITERS_MAX] = { 0 };
+    int64_t news_start = blocking_log_start(w->client, FEED_NEWS, 0);
     struct consumed_log log =
         consumed_log_read(w->client, feed_queue_names[queue], 0, ISOLATION_UNCOMMITTED);
     for (size_t i = 0; i < log.records.n; i++)
         check_message(w, queue, log.records.at[i].value, ends);
     *messages = log.records.n;
     consumed_log_close(&log);
-    for (size_t i = 0; i < w->streams_n; i++)
-        if (next_expected(&w->streams[i], queue, ends[i]) != UINT64_MAX) return false;
-    return true;
+    bool is_complete = true;
+    for (size_t i = 0; i < w->streams_n; i++) {
+        const struct stream *s = &w->streams[i];
+        uint64_t missing = next_expected(s, queue, ends[i]);
+        if (missing == UINT64_MAX) continue;
+        if (s->is_news && kafka_writer_offset(s->writer, missing) < news_start)
+            FAIL(w, "F6: retention has deleted a record that %s lacks", feed_queue_names[queue]);
+        is_complete = false;
+    }
+    return is_complete;
 }
 
 static int64_t start_offset_of(struct feed_workload *w, enum queue queue, const char *topic)
@@ -273,8 +281,6 @@ static void check_stalled_subscription(struct feed_workload *w)
     uint64_t messages;
     if (check_queue(w, FULL, &messages)) FAIL(w, "F3: a full queue takes every message");
     int64_t offset = start_offset_of(w, FULL, FEED_NEWS);
-    int64_t log_start = blocking_log_start(w->client, FEED_NEWS, 0);
-    if (log_start > offset) FAIL(w, "F6: the log starts behind a subscription");
     subscribe(w, FULL);
     if (start_offset_of(w, FULL, FEED_NEWS) != offset)
         FAIL(w, "F5: subscribing again has moved the start offset from %" PRId64, offset);
