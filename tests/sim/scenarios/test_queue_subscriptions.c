@@ -147,6 +147,17 @@ TEST(a_subscription_does_not_make_a_new_share_group_skip_records)
     assert_int_equal(reply.start_offset, 0);
 }
 
+TEST(a_reset_of_the_feed_group_forwards_the_records_again)
+{
+    begin_scene();
+    publish("t", "a");
+    RUN("queue subscribe q t");
+    publish("t", "b");
+    expect_values("q", "b");
+    RUN("group reset q.sqs-feed t --to earliest --yes");
+    expect_values("q", "bab");
+}
+
 /* ---- what is forwarded ---- */
 
 TEST(compressed_records_are_filtered_by_their_body_and_a_large_one_becomes_a_notice)
@@ -181,6 +192,20 @@ TEST(a_queue_delays_forwarded_messages_also_across_a_restart)
     expect_values("q", "a");
     flotilla_run(HERE->f, 7000);
     expect_values("q", "ab");
+}
+
+TEST(a_fifo_queue_orders_forwarded_records_by_their_key)
+{
+    begin_scene();
+    json_decref(sqs_ask(HERE, "CreateQueue", "o.fifo", ",\"Attributes\":{\"FifoQueue\":\"true\"}"));
+    RUN("queue subscribe o.fifo t");
+    staged_send(HERE->client, "t", (struct staged_record){ "1", .value = "a" });
+    staged_send(HERE->client, "t", (struct staged_record){ "1", .value = "b" });
+    staged_send(HERE->client, "t", (struct staged_record){ "2", .value = "a" });
+    expect_values("o.fifo", "aba");
+    assert_string_equal(sqs_work(HERE, "o.fifo", SQS_STILL_RUNNING), "a");
+    assert_string_equal(sqs_work(HERE, "o.fifo", SQS_FINISHED), "a");
+    assert_string_equal(sqs_work(HERE, "o.fifo", SQS_FINISHED), "");
 }
 
 /* ---- stalls ---- */
