@@ -6,8 +6,10 @@
 #include "common/health/problems.h"
 #include "controller/plan/seen.h"
 #include "controller/reconcile/sessions.h"
+#include "controller/state/store.h"
 
-void silent_topics_add_findings(const struct wanted *w, const struct sessions *sessions,
-                                int64_t wall_ms, struct problems *ps);
+void silent_topics_add_findings(struct store *store, const struct wanted *w,
+                                const struct sessions *sessions, int64_t wall_ms,
+                                struct problems *ps);
 
 #endif

@@ -70,8 +70,8 @@ static bool merge_own(struct problems *ps, struct visibility viewer, struct cont
     struct problems own = { .arena = ps->arena, .list = &(struct problem_array){ 0 } };
     uint64_t now_ms = env_now_ms(c->env);
     refusals_add_findings(service_refusals(c->node.service), now_ms, &own);
-    silent_topics_add_findings(reconciler_wanted(c->reconciler), c->sessions, env_wall_ms(c->env),
-                               &own);
+    silent_topics_add_findings(metadata_group_store(c->metadata), reconciler_wanted(c->reconciler),
+                               c->sessions, env_wall_ms(c->env), &own);
     bool knows_partitions =
         hot_partitions_add_findings(reconciler_wanted(c->reconciler), sessions_traffic(c->sessions),
                                     now_ms, &own);

@@ -409,7 +409,7 @@ TEST(only_a_topic_whose_partitions_are_all_silent_beyond_its_limit_is_listed)
     story_begin(&s, 9);
     RUN(&s, "topic config orders --set flotilla.silence.limit.ms=1m");
     flotilla_run(s.f, 90000);
-    assert_no_finding(&s);
+    WANT(s.f, operator_sees(&s.o, FINDING_TOPIC_SILENT)); /* its producer never started */
     produce(&s, 0, 10);
     keep_doing(&s, write_to_one_partition, 150000);
     flotilla_run(s.f, 60000);
