@@ -112,6 +112,7 @@ int topic_dependents_warn(struct cli *cli, const struct topic_set *deleted)
     struct topic_set topics;
     struct own_settings *settings = NULL;
     json_t *queues = NULL;
+    bool may_feed_queues = false;
     int failed = list_concerned(cli, deleted, &topics);
     if (failed == CLI_DONE) failed = topic_config_own_of_each(cli, &topics, &settings);
     for (size_t i = 0; failed == CLI_DONE && i < topics.n; i++) {
@@ -120,11 +121,13 @@ int topic_dependents_warn(struct cli *cli, const struct topic_set *deleted)
             warn_of_setting(cli, deleted, topics.names[i], &own->configs.at[j]);
         bool may_hold_dead_letters = configs_find(own, DEAD_LETTER_TOPIC_ENABLE) != NULL ||
                                      configs_find(own, TOPIC_QUEUE_GROUP) != NULL;
+        may_feed_queues |=
+            i >= topics.n - deleted->n && configs_find(own, TOPIC_QUEUE_GROUP) == NULL;
         if (!may_hold_dead_letters || i < topics.n - deleted->n) continue;
         if (queues == NULL) queues = queues_for_preview(cli);
         json_decref(queue_rows_dependents(cli, queues, topics.names[i]));
     }
     json_decref(queues);
-    if (failed == CLI_DONE) warn_of_subscribers(cli, deleted);
+    if (failed == CLI_DONE && may_feed_queues) warn_of_subscribers(cli, deleted);
     return failed;
 }

@@ -255,6 +255,8 @@ static bool answer(struct fake *f, int server, int16_t api_key, int16_t version,
         tell_deleted(s, version, body, w);
         return true;
     case API_DESCRIBE_CONFIGS: tell_no_configs(version, w); return true;
+    case API_METADATA:
+    case API_LIST_GROUPS:
     case API_DESCRIBE_NODE: return false;
     case API_CLUSTER_STATUS: tell_status(s, server, body, w); return true;
     case API_ADMIN_COMMAND: tell_command(s, body, w); return true;
