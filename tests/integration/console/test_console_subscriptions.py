@@ -1,5 +1,7 @@
 """The console shows and changes subscriptions, in headless Chromium."""
 
+import json
+
 from test_console_actions import wait_dialog
 from test_console_browser import MARKUP, wait_row
 from test_console_confirmations import case as case
@@ -10,7 +12,7 @@ from web.accessibility import presentation_faults
 
 
 def test_both_ends_show_a_filter_as_text_and_a_bad_one_is_explained(case):
-    text = '{"kind": ["%s"]}' % MARKUP.replace('"', "'")
+    text = json.dumps({"kind": [MARKUP]})
     subscription(case)
     case.open("queues/sqs/NAME", "Change", filter=text)
     case.confirm()
