@@ -380,8 +380,8 @@ def test_a_console_action_is_decided_like_its_command_foretold_and_audited(clust
     assert allowed(lambda user: consoles[user].post(step.action, step.parameters).json().get("error", "")) == expected
     assert allowed(directly) == expected
     for user in STAFF:
-        # Without Describe on the cluster, Kafka's protocol tells nothing about its settings.
-        is_knowable = user != "stranger" or step.action not in ("quota/list", "broker/settings")
+        # Without Describe on the cluster, Kafka's protocol tells nothing about its settings, nor a topic's.
+        is_knowable = user != "stranger" or step.action not in ("quota/list", "broker/settings", "queue/unsubscribe")
         denied = consoles[user].call("permissions", topic="trimmed", group=GROUP)
         assert (step.action in denied) == (user not in expected and is_knowable)
     for user, outcome in {"viewer": "denied", "operator": "success"}.items() if step.audited_api else ():

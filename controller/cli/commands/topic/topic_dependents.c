@@ -121,8 +121,8 @@ int topic_dependents_warn(struct cli *cli, const struct topic_set *deleted)
             warn_of_setting(cli, deleted, topics.names[i], &own->configs.at[j]);
         bool may_hold_dead_letters = configs_find(own, DEAD_LETTER_TOPIC_ENABLE) != NULL ||
                                      configs_find(own, TOPIC_QUEUE_GROUP) != NULL;
-        may_feed_queues |=
-            i >= topics.n - deleted->n && configs_find(own, TOPIC_QUEUE_GROUP) == NULL;
+        may_feed_queues |= configs_find(own, TOPIC_QUEUE_GROUP) == NULL &&
+                           configs_find(own, STAGING_DELIVER_TO) == NULL;
         if (!may_hold_dead_letters || i < topics.n - deleted->n) continue;
         if (queues == NULL) queues = queues_for_preview(cli);
         json_decref(queue_rows_dependents(cli, queues, topics.names[i]));
