@@ -95,9 +95,16 @@ static struct record raw_copy(const struct record *original, const struct sns_de
 
 /* ---- the envelope ---- */
 
+/* JSON allows U+FFFE and U+FFFF, but a queue would deliver a body with one of them in base64. */
 static void put_bytes(void *t, const void *bytes, size_t n)
 {
-    text_append(t, bytes, n);
+    struct slice rest = slice_of(bytes, n);
+    for (size_t valid; (valid = sqs_text_valid_bytes(rest)) + 3 <= rest.n;) {
+        text_append(t, rest.at, valid);
+        text_put(t, rest.at[valid + 2] == 0xbe ? "\\ufffe" : "\\uffff");
+        rest = slice_after(rest, valid + 3);
+    }
+    text_append(t, rest.at, rest.n);
 }
 
 /* `before` is JSON that precedes the string. A null value adds nothing. */

@@ -55,7 +55,8 @@ def test_a_message_arrives_raw_and_in_an_envelope(sns, sqs, name):
 def test_filters_select_from_a_batch(sns, sqs, name):
     sqs.create_queue(QueueName="large")
     subscribe(sns, name, name, **RAW, FilterPolicy={"kind": [{"suffix": "9"}, "k0"]})
-    subscribe(sns, name, "large", **RAW, FilterPolicyScope="MessageBody", FilterPolicy={"o": {"n": [{"numeric": [">", 7]}]}})
+    subscribe(sns, name, "large", **RAW, FilterPolicyScope="MessageBody",
+              FilterPolicy={"o": {"n": [{"numeric": [">", 7]}]}})
     texts = [json.dumps({"o": {"n": n}}) for n in range(10)]
     response = sns.publish_batch(TopicArn=topic_arn(name), PublishBatchRequestEntries=[
         {"Id": str(n), "Message": text, "MessageAttributes": string_attributes(kind=f"k{n}")}
@@ -101,7 +102,8 @@ def test_a_fifo_topic_deduplicates_and_keeps_the_order(sns, sqs):
 
 
 def test_a_subscription_reads_back_repeats_changes_and_ends(sns, sqs, name):
-    wanted = {"FilterPolicy": '{"a": ["x;&%"]}', "RedrivePolicy": json.dumps({"deadLetterTargetArn": queue_arn("dead")})}
+    wanted = {"FilterPolicy": '{"a": ["x;&%"]}',
+              "RedrivePolicy": json.dumps({"deadLetterTargetArn": queue_arn("dead")})}
     arn = subscribe(sns, name, name, **wanted, **RAW)
 
     def read():

@@ -18,8 +18,12 @@ def items(client, operation, member, **parameters):
     return [item for page in client.get_paginator(operation).paginate(**parameters) for item in page[member]]
 
 
+def subscriptions(sns, topic):
+    return items(sns, "list_subscriptions_by_topic", "Subscriptions", TopicArn=topic)
+
+
 def allow_topic(sqs, url, queue, topic):
-    """Adds a statement to the queue's policy unless it has it, and waits for no change."""
+    """Adds a statement to the queue's policy unless it has it."""
     policy = json.loads(attributes(sqs, url).get("Policy", '{"Statement": []}'))
     (statement,) = json.loads(policy_for(queue, topic))["Statement"]
     if statement not in policy["Statement"]:
@@ -37,7 +41,7 @@ def start_mass_transit(sns, sqs, kind):
     queue, wanted = attributes(sqs, url)["QueueArn"], RAW | {"FilterPolicy": json.dumps({"kind": [kind]})}
     if error := error_of(sns.subscribe, TopicArn=topic, Protocol="sqs", Endpoint=queue, Attributes=wanted):
         assert error.startswith("InvalidParameter") and "exists" in error
-        (arn,) = (s["SubscriptionArn"] for s in items(sns, "list_subscriptions_by_topic", "Subscriptions", TopicArn=topic)
+        (arn,) = (s["SubscriptionArn"] for s in subscriptions(sns, topic)
                   if (s["TopicArn"], s["Endpoint"], s["Protocol"]) == (topic, queue, "sqs"))
         for name, value in wanted.items():
             sns.set_subscription_attributes(SubscriptionArn=arn, AttributeName=name, AttributeValue=value)
@@ -54,7 +58,7 @@ def start_nservicebus(sns, sqs, kind):
                         ReturnSubscriptionArn=True)["SubscriptionArn"]
     sns.set_subscription_attributes(SubscriptionArn=arn, AttributeName="RawMessageDelivery", AttributeValue="true")
     allow_topic(sqs, url, "Sales", "Sales-OrderPlaced")
-    assert [s["SubscriptionArn"] for s in items(sns, "list_subscriptions_by_topic", "Subscriptions", TopicArn=topic)] == [arn]
+    assert [s["SubscriptionArn"] for s in subscriptions(sns, topic)] == [arn]
     return topic, url
 
 
@@ -65,7 +69,8 @@ def start_watermill(sns, sqs, kind):
     url = sqs.create_queue(QueueName="events")["QueueUrl"]
     queue = sqs.get_queue_attributes(QueueUrl=url, AttributeNames=["QueueArn"])["Attributes"]["QueueArn"]
     sqs.set_queue_attributes(QueueUrl=url, Attributes={"Policy": policy_for("events", "events")})
-    assert sns.subscribe(TopicArn=topic, Protocol="sqs", Endpoint=queue, Attributes=RAW)["SubscriptionArn"].startswith(topic)
+    arn = sns.subscribe(TopicArn=topic, Protocol="sqs", Endpoint=queue, Attributes=RAW)["SubscriptionArn"]
+    assert arn.startswith(topic)
     return topic, url
 
 

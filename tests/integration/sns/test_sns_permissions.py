@@ -89,6 +89,12 @@ def test_a_subscriber_needs_both_ends_and_a_publisher_only_the_topic(cluster, ow
     assert not {"Policy", "DisplayName"} & publisher.get_topic_attributes(TopicArn=topic)["Attributes"].keys()
 
 
+def test_a_new_topic_needs_only_create_and_describe(cluster):
+    grants = ["create:new.sns", "describe:new.sns"]
+    assert_each_is_needed(cluster, grants, "create_topic", Name="new")
+    cluster.user(*grants)[0].create_topic(Name="new", Attributes={"DisplayName": "New"})
+
+
 def test_a_policy_grants_nothing_and_is_a_setting(cluster, owner):
     everything = '{"Statement": {"Effect": "Allow", "Principal": "*", "Action": "*", "Resource": "*"}}'
     owner[0].create_topic(Name="open", Attributes={"Policy": everything})

@@ -46,12 +46,12 @@ static bool record_matches(const char *policy, const struct record *r)
 
 TEST(the_envelope_escapes_the_message_and_holds_its_attributes)
 {
-    struct record r = published_record("\"\x1b", false);
+    struct record r = published_record("\"\x1b\xef\xbf\xbf", false);
     struct sqs_message m = delivered_message(&r, (struct sns_delivery){ 0 });
     assert_string_equal(
         arena_text(&delivery_arena, m.body),
         "{\"Type\":\"Notification\",\"MessageId\":\"id\",\"TopicArn\":\"arn\",\"Subject\":\"Hi\","
-        "\"Message\":\"\\\"\\u001b\",\"Timestamp\":\"1970-01-01T00:00:01.500Z\",\"MessageAttributes\":{"
+        "\"Message\":\"\\\"\\u001b\\uffff\",\"Timestamp\":\"1970-01-01T00:00:01.500Z\",\"MessageAttributes\":{"
         "\"blob\":{\"Type\":\"Binary\",\"Value\":\"AP8=\"},"
         "\"flotilla-n\":{\"Type\":\"Number.int\",\"Value\":\"5\"},"
         "\"text\":{\"Type\":\"String\",\"Value\":\"5\"}}}");
