@@ -126,6 +126,7 @@ TEST(a_policy_that_amazon_refuses_gets_its_reason)
         { "{'k':[{'prefix':'a','suffix':'b'}]}", "Only one key" },
         { "{'k':[{'like':'a'}]}", "Unrecognized match type like" },
         { "{'k':[{'anything-but':{'exists':true}}]}", "Unsupported anything-but pattern: exists" },
+        { "{'k':[{'anything-but':{'suffix':'a'}}]}", "Unsupported anything-but pattern: suffix" },
         { "{'k':[{'anything-but':[1,'a']}]}", "mixed type" },
         { "{'k':[{'numeric':['>',2,'<',2]}]}", "Bottom must be less than top" },
         { "{'k':[{'cidr':'10.0.0.0/33'}]}", "mask bits" },
