@@ -72,7 +72,9 @@ static bool compile_wildcard(const struct compiler *c, struct slice json)
             parts[++stars].at = to;
             continue;
         }
-        if (text.at[i] == '\\' && (++i == text.n || (text.at[i] != '*' && text.at[i] != '\\')))
+        bool is_escaped = text.at[i] == '\\';
+        i += is_escaped;
+        if (is_escaped && (i == text.n || (text.at[i] != '*' && text.at[i] != '\\')))
             return filter_refuse(c->err, "Invalid escape character at pos %zu", i - 1);
         *to++ = text.at[i];
         parts[stars].n++;
