@@ -61,6 +61,8 @@ static json_t *draw_value(int depth, bool is_object)
 static json_t *draw_pattern(void)
 {
     const char *name = (const char *[]){ "prefix", "suffix", "wildcard" }[draw(3)];
+    if (name[0] == 'w' && draw(2))
+        return json_pack("{s:s}", name, (const char *[]){ "x*x", "x*x*x", "*xX*x" }[draw(3)]);
     return json_pack("{s:o}", name, draw_text(name[0] == 'w' ? "xX*" : "xX"));
 }
 
@@ -196,7 +198,7 @@ static void compare_with_model(uint64_t seed, size_t verdicts[2])
     struct filter_input *input = filter_input_new(NULL, 0, slice_of_text(body_text), &model_arena);
     flatten(body, "", pairs);
     for (int i = 0; i < 30; i++) {
-        json_t *policy = draw_policy(2);
+        json_t *policy = draw_policy(i % 3);
         const char *text = drawn_text(policy);
         const struct message_filter *f =
             message_filter_compile(slice_of_text(text), FILTER_ON_BODY, &model_arena, NULL);
@@ -215,6 +217,6 @@ static void compare_with_model(uint64_t seed, size_t verdicts[2])
 TEST(random_policies_select_the_same_bodies_as_the_model)
 {
     size_t verdicts[2] = { 0 };
-    for (uint64_t seed = 1; seed <= 2000; seed++) compare_with_model(seed, verdicts);
+    for (uint64_t seed = 1; seed <= 4000; seed++) compare_with_model(seed, verdicts);
     assert_true(verdicts[false] > 2000 && verdicts[true] > 2000);
 }

@@ -57,6 +57,7 @@ TEST(each_operator_separates_its_values)
         { "{'suffix':'ab'}", "'cab'", "'abc'" },
         { "{'equals-ignore-case':'Ärger'}", "'äRGER'", "'ärge'" },
         { "{'wildcard':'a*b*c'}", "'abc'", "'acb'" },
+        { "{'wildcard':'a*a'}", "'aa'", "'a'" },
         { "{'wildcard':'ab*bc'}", "'abbc'", "'abc'" },
         { "{'wildcard':'a\\\\*'}", "'a*'", "'ab'" },
         { "{'cidr':'10.128.0.0/9'}", "'10.255.0.1'", "'10.127.0.1'" },
