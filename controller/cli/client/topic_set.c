@@ -158,7 +158,8 @@ int topic_set_each_batch(struct cli *cli, const struct topic_set *set, size_t si
                          const void *arg)
 {
     int failed = CLI_DONE;
-    for (size_t i = 0; i < set->n && failed != CLI_TIMED_OUT && failed != CLI_USAGE;) {
+    size_t i = 0;
+    while (i < set->n && failed != CLI_TIMED_OUT && failed != CLI_USAGE) {
         struct topic_set batch = { set->names + i, min_u64(size, set->n - i) };
         struct arena outer = scratch_begin(cli);
         failed = topic_set_exit(failed, run(cli, &batch, arg));
@@ -166,5 +167,8 @@ int topic_set_each_batch(struct cli *cli, const struct topic_set *set, size_t si
         ASSERT(batch.n > 0);
         i += batch.n;
     }
+    if (i < set->n && failed == CLI_TIMED_OUT)
+        cli_warn(cli, "nothing was requested for %s",
+                 topic_set_text(cli, &(struct topic_set){ set->names + i, set->n - i }));
     return failed;
 }

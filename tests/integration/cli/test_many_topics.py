@@ -77,9 +77,24 @@ def test_wait_names_each_topic_that_is_late_and_reports_the_others(start_cluster
     cluster.flotilla("topic", "create", "prompt", "--place", 1, "--wait")
     cluster["broker2"].kill()
     done = cluster.run("topic", "delete", "late-a", "prompt", "late-b", "--wait", "--timeout", "5s")
-    assert (done.returncode, done.stdout) == (TIMED_OUT, "topic prompt deleted\n")
+    assert (done.returncode, done.stdout) == (
+        TIMED_OUT, "topic late-a deleted\ntopic prompt deleted\ntopic late-b deleted\n")
     assert re.findall(r"stopped waiting .* left; (\S+)-0", done.stderr) == ["late-a", "late-b"]
     assert done.stderr.count("To create the topic again") == 3
+    # An operator who interrupts the wait already has the commands.
+    assert done.stderr.rindex("To create the topic again") < done.stderr.index("late-a-0")
+
+
+def test_wait_that_times_out_leaves_no_later_batch_undone(start_cluster):
+    cluster = start_cluster(brokers=2)
+    others = names("other", BATCH + 1)
+    cluster.flotilla("topic", "create", "late", "--place", 2, "--wait")
+    cluster.flotilla("topic", "create", *others, "--place", 1, "--wait")
+    cluster["broker2"].kill()
+    done = cluster.run("topic", "delete", "late", *others, "--wait", "--timeout", "5s")
+    assert done.returncode == TIMED_OUT
+    assert re.findall(r"topic (\S+) deleted", done.stdout) == ["late", *others]
+    assert "did not wait for the other 2 topics" in done.stderr
 
 
 def test_topics_beyond_the_mutation_quota_wait_for_it(start_cluster):
