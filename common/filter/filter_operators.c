@@ -26,8 +26,8 @@ static struct filter_value value_of(const struct compiler *c, struct slice json)
                                          : (struct filter_value){ 0 };
 }
 
-static bool read_string(const struct compiler *c, const char *name, struct slice json,
-                        struct slice *out)
+static bool read_operand_string(const struct compiler *c, const char *name, struct slice json,
+                                struct slice *out)
 {
     *out = value_of(c, json).string;
     return !slice_is_null(*out) || filter_refuse(c->err, "%s match pattern must be a string", name);
@@ -38,25 +38,25 @@ static bool read_string(const struct compiler *c, const char *name, struct slice
 static bool compile_prefix(const struct compiler *c, struct slice json)
 {
     *c->out = (struct filter_test){ FILTER_TEST_PATTERN, .pattern.n = 2 };
-    return read_string(c, "prefix", json, &c->out->pattern.parts[0]);
+    return read_operand_string(c, "prefix", json, &c->out->pattern.parts[0]);
 }
 
 static bool compile_suffix(const struct compiler *c, struct slice json)
 {
     *c->out = (struct filter_test){ FILTER_TEST_PATTERN, .pattern.n = 2 };
-    return read_string(c, "suffix", json, &c->out->pattern.parts[1]);
+    return read_operand_string(c, "suffix", json, &c->out->pattern.parts[1]);
 }
 
 static bool compile_any_case(const struct compiler *c, struct slice json)
 {
     *c->out = (struct filter_test){ .kind = FILTER_TEST_ANY_CASE };
-    return read_string(c, "equals-ignore-case", json, &c->out->any_case);
+    return read_operand_string(c, "equals-ignore-case", json, &c->out->any_case);
 }
 
 static bool compile_wildcard(const struct compiler *c, struct slice json)
 {
     struct slice text;
-    if (!read_string(c, "wildcard", json, &text)) return false;
+    if (!read_operand_string(c, "wildcard", json, &text)) return false;
     *c->out = (struct filter_test){ .kind = FILTER_TEST_PATTERN };
     uint8_t *to = arena_alloc(c->arena, text.n);
     struct slice *parts = c->out->pattern.parts;
@@ -88,7 +88,8 @@ static bool compile_cidr(const struct compiler *c, struct slice json)
 {
     struct slice text;
     *c->out = (struct filter_test){ .kind = FILTER_TEST_NETWORK };
-    if (!read_string(c, "prefix", json, &text)) return false; /* Amazon names that operator. */
+    if (!read_operand_string(c, "prefix", json, &text))
+        return false; /* Amazon names that operator. */
     const uint8_t *slash = memchr(text.at, '/', text.n);
     struct slice address = slice_take(&text, slash != NULL ? (size_t)(slash - text.at) : text.n);
     if (!slice_take_prefix(&text, "/") || slice_contains(text, '/'))
