@@ -117,6 +117,7 @@ static bool add_over_limit(const struct finding *f)
     const char *place = n > 1 ? problems_text(f->ps, "%u partitions", n)
                               : problems_text(f->ps, "partition %d", f->partition->index);
     f->wait->records = t->summary.records;
+    f->wait->loses_records_in_ms = t->summary.loses_records_in_ms;
     if (!problems_add(f->ps, f->code, f->id,
                       "group %s %s in %s of topic %s, with a lag of %" PRId64
                       ": records have waited %s; %s%s",

@@ -58,12 +58,13 @@ bool health_evaluate(struct cluster_status_response *s, enum health_page page, s
     if (page == HEALTH_FIRST_PAGE) {
         health_of_restore(&ps, s);
         health_of_outdated(&ps, s);
+        health_of_certificates(&ps, s);
+        health_of_crashes(&ps, s);
         health_of_controllers(&ps, s);
         health_of_membership(&ps, s);
         health_of_brokers(&ps, s);
         health_of_listeners(&ps, s);
         health_of_files(&ps, s);
-        health_of_certificates(&ps, s);
         health_of_acls(&ps, s);
         health_of_topics(&ps, s);
         health_of_retention(&ps, s);

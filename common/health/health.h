@@ -21,6 +21,7 @@ void health_add_unavailable(struct problems *ps, const char *why);
 void health_of_controllers(struct problems *ps, const struct cluster_status_response *s);
 void health_of_membership(struct problems *ps, const struct cluster_status_response *s);
 void health_of_brokers(struct problems *ps, const struct cluster_status_response *s);
+void health_of_crashes(struct problems *ps, const struct cluster_status_response *s);
 void health_of_outdated(struct problems *ps, const struct cluster_status_response *s);
 void health_of_listeners(struct problems *ps, const struct cluster_status_response *s);
 void health_of_files(struct problems *ps, const struct cluster_status_response *s);
@@ -38,6 +39,9 @@ void health_of_partitions(struct problems *ps, const struct cluster_status_respo
 bool health_may_stop_node(const struct cluster_status_response *s);
 /* Such a node has that problem instead of being offline. */
 bool health_is_outdated(const struct cluster_status_response *s, enum node_role role, int32_t id);
+/* Whether the node is disconnected, and the certificate that it last reported has expired. */
+bool health_has_lapsed_certificate(const struct cluster_status_response *s, enum node_role role,
+                                   int32_t id);
 /* Whether clients are directed to this broker, and to this listener. */
 bool health_broker_serves(const struct cluster_status_broker *b);
 bool health_listener_is_for_clients(const struct listener_address *l);

@@ -17,8 +17,23 @@ static void add_expiry(struct problems *ps, enum problem_code code, struct remed
                    problems_copy(ps, file));
 }
 
+bool health_has_lapsed_certificate(const struct cluster_status_response *s, enum node_role role,
+                                   int32_t id)
+{
+    for (uint32_t i = 0; i < s->lapsed_certificates.n; i++)
+        if (s->lapsed_certificates.at[i].role == role && s->lapsed_certificates.at[i].node_id == id)
+            return true;
+    return false;
+}
+
 void health_of_certificates(struct problems *ps, const struct cluster_status_response *s)
 {
+    for (uint32_t i = 0; i < s->lapsed_certificates.n; i++) {
+        const struct cluster_status_lapsed_certificate *c = &s->lapsed_certificates.at[i];
+        add_expiry(ps, PROBLEM_CERTIFICATE_EXPIRED,
+                   (struct remedy_node){ node_role_text(c->role), c->node_id }, c->expired_ms,
+                   c->file);
+    }
     for (uint32_t i = 0; i < s->security.n; i++) {
         const struct cluster_status_process_security *p = &s->security.at[i];
         struct remedy_node node =

@@ -6,6 +6,8 @@
 #include "common/base/slow_reason.h"
 #include "common/health/health.h"
 
+#define LAPSED "the certificate that it last used has expired"
+
 static void add_wiped_controller(struct problems *ps, const struct cluster_status_controller *c,
                                  const char *id)
 {
@@ -22,12 +24,14 @@ static void add_wiped_controller(struct problems *ps, const struct cluster_statu
                                          .options = { "--replaces", id } });
 }
 
-static void check_controller(struct problems *ps, const struct cluster_status_controller *c)
+static void check_controller(struct problems *ps, const struct cluster_status_response *s,
+                             const struct cluster_status_controller *c)
 {
     const char *id = problems_text(ps, "%d", c->node_id), *why = problems_copy(ps, c->problem);
     if (c->has_new_directory) {
         add_wiped_controller(ps, c, id);
     } else if (!c->is_connected) {
+        if (health_has_lapsed_certificate(s, NODE_ROLE_CONTROLLER, c->node_id)) why = LAPSED;
         if (problems_add(ps, PROBLEM_CONTROLLER_OFFLINE, id,
                          "controller %s: it is not connected%s%s", id, why[0] != '\0' ? ": " : "",
                          why))
@@ -61,7 +65,7 @@ void health_of_controllers(struct problems *ps, const struct cluster_status_resp
 {
     for (uint32_t i = 0; i < s->controllers.n; i++)
         if (!health_is_outdated(s, NODE_ROLE_CONTROLLER, s->controllers.at[i].node_id))
-            check_controller(ps, &s->controllers.at[i]);
+            check_controller(ps, s, &s->controllers.at[i]);
 }
 
 void health_of_membership(struct problems *ps, const struct cluster_status_response *s)
@@ -135,7 +139,27 @@ static void check_serving_broker(struct problems *ps, const struct cluster_statu
                    "repair its machine; other brokers lead until it recovers");
 }
 
-static void check_broker(struct problems *ps, const struct cluster_status_broker *b)
+static void add_offline_broker(struct problems *ps, const struct cluster_status_response *s,
+                               const struct cluster_status_broker *b, const char *id)
+{
+    struct remedy_node node = REMEDY_BROKER(b->node_id);
+    if (slice_equal_text(b->mode, "maintenance")) {
+        if (problems_add(ps, PROBLEM_BROKER_IN_MAINTENANCE, id,
+                         "broker %s is not active: it is in maintenance", id))
+            remedy_act(ps, REMEDY_START, node, "start broker %s when the work is done", id);
+    } else if (health_has_lapsed_certificate(s, NODE_ROLE_BROKER, b->node_id)) {
+        if (problems_add(ps, PROBLEM_BROKER_OFFLINE, id, "broker %s is not active: " LAPSED, id))
+            remedy_act(ps, REMEDY_START, node,
+                       "renew that certificate, and start broker %s if it does not run", id);
+    } else if (problems_add(ps, PROBLEM_BROKER_OFFLINE, id, "broker %s is not active", id)) {
+        remedy_act(ps, REMEDY_START, node, "start broker %s, or repair the connection to it", id);
+        remedy_act(ps, REMEDY_REPAIR, node,
+                   "if its disk is permanently lost, start it on a new, empty one");
+    }
+}
+
+static void check_broker(struct problems *ps, const struct cluster_status_response *s,
+                         const struct cluster_status_broker *b)
 {
     if (slice_equal_text(b->state, "removed")) return;
     const char *id = problems_text(ps, "%d", b->node_id);
@@ -146,11 +170,8 @@ static void check_broker(struct problems *ps, const struct cluster_status_broker
     } else if (slice_equal_text(b->state, "unknown")) {
         if (problems_add(ps, PROBLEM_BROKER_UNREPORTED, id, "broker %s has not reported yet", id))
             remedy_wait(ps);
-    } else if (problems_add(ps, PROBLEM_BROKER_OFFLINE, id, "broker %s is not active", id)) {
-        remedy_act(ps, REMEDY_START, REMEDY_BROKER(b->node_id),
-                   "start broker %s, or repair the connection to it", id);
-        remedy_act(ps, REMEDY_REPAIR, REMEDY_BROKER(b->node_id),
-                   "if its disk is permanently lost, start it on a new, empty one");
+    } else {
+        add_offline_broker(ps, s, b, id);
     }
 }
 
@@ -170,22 +191,47 @@ static void add_rejected_broker(struct problems *ps, const struct cluster_status
                    "flotilla-controller --help");
 }
 
+static void add_no_active_broker(struct problems *ps, const struct cluster_status_response *s)
+{
+    const struct cluster_status_rejected_broker *first = s->rejected_brokers.at;
+    const char *cause = "", *remedy = "start the brokers";
+    if (s->rejected_brokers.n > 0)
+        cause = problems_text(ps, "; broker %d is rejected: %s", first->node_id,
+                              problems_copy(ps, first->reason));
+    for (uint32_t i = 0; i < s->brokers.n && cause[0] == '\0'; i++) {
+        int32_t id = s->brokers.at[i].node_id;
+        if (!health_has_lapsed_certificate(s, NODE_ROLE_BROKER, id)) continue;
+        cause = problems_text(ps, "; broker %d: " LAPSED, id);
+        remedy = "renew the certificates, and start the brokers that do not run";
+    }
+    if (problems_add(ps, PROBLEM_NO_ACTIVE_BROKER, "", "no broker is active%s%s",
+                     s->brokers.n == 0 ? " yet" : "", cause))
+        remedy_act(ps, REMEDY_START, REMEDY_BROKER(-1), "%s", remedy);
+}
+
 void health_of_brokers(struct problems *ps, const struct cluster_status_response *s)
 {
     bool may_have_active = false;
     for (uint32_t i = 0; i < s->brokers.n; i++) {
         const struct cluster_status_broker *b = &s->brokers.at[i];
         may_have_active |= health_broker_serves(b) || slice_equal_text(b->state, "unknown");
-        if (!health_is_outdated(s, NODE_ROLE_BROKER, b->node_id)) check_broker(ps, b);
+        if (!health_is_outdated(s, NODE_ROLE_BROKER, b->node_id)) check_broker(ps, s, b);
     }
     for (uint32_t i = 0; i < s->rejected_brokers.n; i++)
         add_rejected_broker(ps, &s->rejected_brokers.at[i], s->cluster_id);
-    if (may_have_active) return;
-    const struct cluster_status_rejected_broker *first = s->rejected_brokers.at;
-    const char *cause = s->rejected_brokers.n == 0
-                            ? ""
-                            : problems_text(ps, "; broker %d is rejected: %s", first->node_id,
-                                            problems_copy(ps, first->reason));
-    if (problems_add(ps, PROBLEM_NO_ACTIVE_BROKER, "", "no broker is active yet%s", cause))
-        remedy_act(ps, REMEDY_START, REMEDY_BROKER(-1), "start the brokers");
+    if (!may_have_active) add_no_active_broker(ps, s);
+}
+
+void health_of_crashes(struct problems *ps, const struct cluster_status_response *s)
+{
+    for (uint32_t i = 0; i < s->crashing_nodes.n; i++) {
+        const struct cluster_status_crashing_node *c = &s->crashing_nodes.at[i];
+        struct remedy_node node = { node_role_text(c->role), c->node_id };
+        const char *name = problems_text(ps, "%s %d", node.role, node.id);
+        if (problems_add(ps, PROBLEM_NODE_RESTARTING, name,
+                         "%s has crashed or been killed %d times in the last hour", name,
+                         c->crashes))
+            remedy_act(ps, REMEDY_REPAIR, node,
+                       "read its log, and check whether it runs out of memory");
+    }
 }

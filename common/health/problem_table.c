@@ -35,6 +35,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
     [PROBLEM_CONTROLLER_DATA_LOST] = {
         "controller_data_lost", PROBLEM_SEVERITY_ERROR, "controller",
+        .alerting = PAGE_AFTER(10),
         .forbids_stop = true,
         .meaning = "The controller runs with a new data directory.",
         .remedy = "Mount the old one, or run `flotilla controller add --replaces`.",
@@ -64,7 +65,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     [PROBLEM_NO_ACTIVE_BROKER] = {
         "no_active_broker", PROBLEM_SEVERITY_CRITICAL, "cluster",
         .meaning = "No broker can take records.",
-        .remedy = "Start a broker.",
+        .remedy = "Start a broker, or remove the cause that the message names.",
     },
     [PROBLEM_BROKER_OFFLINE] = {
         "broker_offline", PROBLEM_SEVERITY_ERROR, "broker",
@@ -73,6 +74,14 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .meaning = "The broker has no session, or is shutting down.",
         .remedy = "Start it. If it is permanently lost, replace or decommission it.",
         .page = "operations/replace-broker.md",
+    },
+    [PROBLEM_BROKER_IN_MAINTENANCE] = {
+        "broker_in_maintenance", PROBLEM_SEVERITY_ERROR, "broker",
+        .alerting = TICKET_AFTER(240),
+        .forbids_stop = true,
+        .meaning = "The broker is offline in maintenance mode.",
+        .remedy = "Start it when the work is done.",
+        .page = "operations/broker-maintenance.md",
     },
     [PROBLEM_BROKER_UNREPORTED] = {
         "broker_unreported", PROBLEM_SEVERITY_ERROR, "broker",
@@ -83,6 +92,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
     [PROBLEM_BROKER_DATA_LOST] = {
         "broker_data_lost", PROBLEM_SEVERITY_ERROR, "broker",
+        .alerting = PAGE_AFTER(10),
         .forbids_stop = true,
         .meaning = "The broker runs with a new data directory, and awaits replacement.",
         .remedy = "Mount the old one, or run `flotilla broker replace`. That is lossy if a "
@@ -139,9 +149,19 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .page = "reference/topic-settings.md",
     },
 
+    /* Any node */
+    [PROBLEM_NODE_RESTARTING] = {
+        "node_restarting", PROBLEM_SEVERITY_WARNING, "node",
+        .alerting = PAGE_AFTER(0),
+        .meaning = "The node has crashed or been killed four times in an hour, over at least five "
+                   "minutes. It stays listed for 20 minutes after the last time.",
+        .remedy = "Read its log, and check whether it runs out of memory.",
+    },
+
     /* Copies of data directories */
     [PROBLEM_BROKER_OUTDATED] = {
         "broker_outdated", PROBLEM_SEVERITY_ERROR, "broker",
+        .alerting = PAGE_AFTER(10),
         .forbids_stop = true,
         .meaning = "The broker's data directory is an outdated copy, such as a restored snapshot. "
                    "The broker neither votes nor serves, and keeps its data.",
@@ -151,6 +171,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
     [PROBLEM_CONTROLLER_OUTDATED] = {
         "controller_outdated", PROBLEM_SEVERITY_ERROR, "controller",
+        .alerting = PAGE_AFTER(10),
         .forbids_stop = true,
         .meaning = "The controller's data directory is an outdated copy, so it does not vote.",
         .remedy = "Run `flotilla controller replace`.",
@@ -228,6 +249,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     /* Certificates */
     [PROBLEM_CERTIFICATE_EXPIRED] = {
         "certificate_expired", PROBLEM_SEVERITY_ERROR, "node",
+        .alerting = PAGE_AFTER(1),
         .meaning = "A certificate that the node presents or trusts has expired.",
         .remedy = "Renew it.",
         .page = "operations/rotate-certificates.md",
@@ -493,7 +515,8 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         "mirror_behind", PROBLEM_SEVERITY_WARNING, "mirror",
         .alerting = PAGE_AFTER(5),
         .meaning = "A part of the copy has not been known to be current for five minutes.",
-        .remedy = "Resume the mirror, end the source's open transaction, or wait for the copy.",
+        .remedy = "Resume the mirror, repair the source or the login, end the source's open "
+                  "transaction, or wait for the copy. If the source is lost, fail over.",
         .page = "operations/disaster-recovery.md",
     },
     [PROBLEM_MIRROR_SOURCE_USED] = {
@@ -513,13 +536,14 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
     [PROBLEM_BUCKET_FAILING] = {
         "bucket_failing", PROBLEM_SEVERITY_WARNING, "node",
-        .alerting = TICKET_AFTER(10),
+        .alerting = TICKET_AFTER(5),
         .meaning = "A node's requests to the bucket fail.",
         .remedy = "Run `flotilla remote check`, and repair the store or the credentials. After a move, the message asks for `flotilla remote claim` instead.",
         .page = "operations/connect-bucket.md",
     },
     [PROBLEM_BUCKET_FENCED] = {
         "bucket_fenced", PROBLEM_SEVERITY_WARNING, "node",
+        .alerting = TICKET_AFTER(5),
         .meaning = "Another cluster owns the bucket's prefix, so nothing is uploaded.",
         .remedy = "Stop this cluster if a restore has replaced it. Otherwise give it its own `remote.prefix`.",
         .page = "operations/connect-bucket.md",
@@ -538,7 +562,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
     [PROBLEM_BACKUP_LATE] = {
         "backup_late", PROBLEM_SEVERITY_WARNING, "cluster",
-        .alerting = TICKET_AFTER(5),
+        .alerting = TICKET_AFTER(10),
         .meaning = "A restore would bring back older records, offsets or metadata than usual.",
         .remedy = "Remove the cause in the message. `flotilla remote upload` then uploads at once.",
         .page = "operations/restore-cluster.md",

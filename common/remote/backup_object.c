@@ -1,5 +1,7 @@
 #include "common/remote/backup_object.h"
 
+#include "common/remote/bucket_node.h"
+
 enum {
     CHECK_EVERY_MS = 5 * 60 * 1000,
     RETRY_STEP_MS = 1000,
@@ -95,6 +97,7 @@ static void note_fault(struct backup_object *o, const struct bucket_result *resu
     if (!o->is_faulty)
         TRACE_WARN(o->env->trace, "backup in the bucket is unusable error=\"%s\"", o->fault.text);
     o->is_faulty = true;
+    o->is_unread = !bucket_is_damage(result->outcome);
     o->fault_serial = o->asked_serial;
 }
 
@@ -162,7 +165,9 @@ struct backup_progress backup_object_report(struct backup_object *o, enum backup
     bool has_failed = kind >= BACKUP_JOB_KIND_CHECK && o->fault_serial >= serial;
     p.partitions = 1;
     p.pending = o->checked_serial < serial && !has_failed;
-    p.faults = o->is_faulty || has_failed;
+    /* While the whole bucket fails, a failed read says nothing about this object. */
+    bool is_unknown = o->is_unread && bucket_health(o->bucket).outcome != BUCKET_OK;
+    p.faults = (o->is_faulty && !is_unknown) || has_failed;
     p.delay = slice_of_text(o->error.text);
     if (p.faults > 0) p.fault = slice_of_text(o->fault.text);
     if (o->wanted != NULL) p.size_bytes = o->wanted->size_bytes;

@@ -37,6 +37,7 @@ struct backup_object {
     struct err fault;
     uint64_t fault_serial; /* the jobs up to this one have seen the fault */
     bool is_faulty;        /* it has not been repaired yet */
+    bool is_unread;        /* the fault is a failed request, so the object may be intact */
 };
 
 void backup_object_close(struct backup_object *o);

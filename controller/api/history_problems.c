@@ -2,6 +2,8 @@
  * 2. It sweeps the status, one page at a time, so that a large cluster does not stall the event loop.
  * 3. A problem begins or ends when two sweeps in a row agree. The event has the time of the first.
  * 4. Each sweep tells the alerter which codes may exist, and which problems are due.
+ * 5. A due problem is recorded again every 12 hours, and when the history has dropped its event, so
+ *    that the next leader knows that it is due.
  *
  * A page that cannot be evaluated is tried again, so it never counts as free of problems. */
 #include "controller/api/history_problems.h"
@@ -13,16 +15,21 @@
 #include "common/base/hash_table.h"
 #include "common/base/time_text.h"
 #include "common/health/health.h"
+#include "common/health/wait.h"
 #include "common/history/history.h"
 #include "common/remote/bucket_node.h"
 #include "controller/api/status.h"
 #include "controller/api/status_findings.h"
 #include "controller/notify/alerter.h"
+#include "controller/notify/hold_down.h"
 
 enum {
     PAGE_PARTITIONS = 4000,
     PAGE_EVERY_MS = 5000,
     TRACKED_PER_CODE_MIN = 20, /* so that no flood of other codes keeps one from its alert */
+    CONTINUE_EVERY_MS = HISTORY_KEPT_MS / 2,
+    CONTINUE_PAUSE_MS_MIN = 5 * MINUTE_MS,
+    LOADED_SERIES_MS = 60 * MINUTE_MS, /* a new leader ignores episodes that ended before */
 };
 
 struct tracked {
@@ -31,8 +38,9 @@ struct tracked {
     bool is_open;               /* the history has its beginning, and no end */
     size_t count;               /* in the running sweep */
     int64_t changed_ms;         /* when the last sweep contradicted is_open; else 0 */
-    int64_t began_ms;
-    int64_t due_ms; /* monotonic; meaningful while it is open */
+    bool is_listed;             /* by the running sweep */
+    int64_t began_ms, recorded_ms;
+    struct hold_down hold;
     enum problem_code code;
     UT_hash_handle hh;
 };
@@ -43,6 +51,7 @@ struct history_problems {
     struct tracked *tracked;
     uint32_t tracked_of[PROBLEM_CODES + 1]; /* the last counts the codes of later releases */
     bool has_loaded;
+    bool lacks_leaders; /* the running sweep has an unavailable partition */
     int32_t next_partition;
 };
 
@@ -58,17 +67,41 @@ static struct slice key_of(struct arena *a, const struct history_event *e)
     return joined(a, joined(a, joined(a, e->code, e->object), e->topic), e->group);
 }
 
+static struct tracked *find(const struct history_problems *all, struct slice key)
+{
+    struct tracked *t;
+    HASH_FIND(hh, all->tracked, key.at, key.n, t);
+    return t;
+}
+
+static void forget(struct history_problems *all, struct tracked *t)
+{
+    HASH_DELETE(hh, all->tracked, t);
+    all->tracked_of[t->code]--;
+    arena_close(&t->texts);
+    free(t);
+}
+
+/* It has ended, and is remembered only in case it flaps. */
+static bool is_dormant(const struct tracked *t)
+{
+    return !t->is_open && t->changed_ms == 0 && t->count == 0;
+}
+
 /* Finds or adds the problem. NULL at the limit. */
 static struct tracked *track(struct history_problems *all, const struct history_event *e)
 {
-    struct tracked *t;
     struct arena a;
     arena_init(&a, SIZE_MAX);
     struct slice key = key_of(&a, e);
     enum problem_code code = problem_code_of(e->code);
-    HASH_FIND(hh, all->tracked, key.at, key.n, t);
-    if (t != NULL || (HASH_COUNT(all->tracked) >= HISTORY_OPEN_PROBLEMS_MAX &&
-                      all->tracked_of[code] >= TRACKED_PER_CODE_MIN)) {
+    struct tracked *t = find(all, key);
+    struct hold_down hold = { 0 };
+    if (t != NULL && is_dormant(t)) { /* its texts are those of the earlier episode */
+        hold = t->hold;
+        forget(all, t);
+    } else if (t != NULL || (HASH_COUNT(all->tracked) >= HISTORY_OPEN_PROBLEMS_MAX &&
+                             all->tracked_of[code] >= TRACKED_PER_CODE_MIN)) {
         arena_close(&a);
         return t;
     }
@@ -84,17 +117,10 @@ static struct tracked *track(struct history_problems *all, const struct history_
     t->event.permission = HISTORY_PERMISSION_DESCRIBE;
     t->texts = a;
     t->code = code;
+    t->hold = hold;
     all->tracked_of[code]++;
     HASH_ADD_KEYPTR(hh, all->tracked, key.at, key.n, t);
     return t;
-}
-
-static void forget(struct history_problems *all, struct tracked *t)
-{
-    HASH_DELETE(hh, all->tracked, t);
-    all->tracked_of[t->code]--;
-    arena_close(&t->texts);
-    free(t);
 }
 
 static int64_t now_ms(const struct history_problems *all)
@@ -103,29 +129,69 @@ static int64_t now_ms(const struct history_problems *all)
 }
 
 /* From here on the monotonic clock counts, so a later step of the wall clock has no effect. */
-static void begin(const struct history_problems *all, struct tracked *t, int64_t began_ms)
+static int64_t monotonic_ms(const struct history_problems *all, int64_t wall_ms)
 {
-    int64_t age_ms = env_wall_ms(all->controller->env) - began_ms;
-    t->began_ms = began_ms;
-    t->due_ms = now_ms(all) - (age_ms > 0 ? age_ms : 0);
-    if (t->code != PROBLEM_CODES)
-        t->due_ms += (int64_t)problem_alerting_of(t->code).hold_down_minutes * MINUTE_MS;
+    int64_t age_ms = env_wall_ms(all->controller->env) - wall_ms;
+    return now_ms(all) - (age_ms > 0 ? age_ms : 0);
 }
 
-static enum problem_urgency due_urgency(const struct history_problems *all, const struct tracked *t)
+static bool can_alert(const struct tracked *t)
 {
-    bool is_due = t != NULL && t->is_open && now_ms(all) >= t->due_ms;
-    return is_due ? problem_alerting_of(t->code).urgency : PROBLEM_URGENCY_NONE;
+    return t->code != PROBLEM_CODES && problem_alerting_of(t->code).urgency != PROBLEM_URGENCY_NONE;
+}
+
+/* A rolling restart gives the problems of partitions and of the cluster one episode for each node.
+ * The absences of a crashing node have the alert node_restarting. */
+static bool counts_episodes(const struct history_problems *all, const struct tracked *t)
+{
+    char key[96];
+    struct slice object = t->event.object;
+    if (!can_alert(t) || slice_equal_text(object, "partitions") ||
+        slice_equal_text(object, "cluster"))
+        return false;
+    if (t->code != PROBLEM_BROKER_OFFLINE && t->code != PROBLEM_CONTROLLER_OFFLINE) return true;
+    snprintf(key, sizeof key, "%s node %.*s", problem_row(PROBLEM_NODE_RESTARTING)->code,
+             (int)object.n, (const char *)object.at);
+    const struct tracked *crashing = find(all, slice_of_text(key));
+    return crashing == NULL || !crashing->is_open;
+}
+
+static void begin(struct history_problems *all, struct tracked *t, int64_t wall_ms,
+                  int64_t known_ms)
+{
+    t->is_open = true;
+    t->began_ms = t->recorded_ms = wall_ms;
+    hold_down_begin(&t->hold, monotonic_ms(all, wall_ms), known_ms);
+}
+
+static void end(struct history_problems *all, struct tracked *t, int64_t wall_ms)
+{
+    t->is_open = false;
+    hold_down_end(&t->hold, monotonic_ms(all, wall_ms));
+    if (!counts_episodes(all, t)) t->hold = (struct hold_down){ 0 };
 }
 
 static void load(void *arg, const struct history_entry *entry)
 {
-    const struct history_event *e = entry->event;
-    struct tracked *t = e->code.n > 0 && e->object.n > 0 ? track(arg, e) : NULL;
+    struct history_problems *all = arg;
+    struct history_event e = *entry->event;
+    struct slice kind = slice_of_text(slice_has_prefix(e.kind, "problem") ? "problem" : "finding");
+    bool begins = slice_equal(e.kind, kind);
+    bool continues = slice_equal_text(e.kind, "problem_continues") ||
+                     slice_equal_text(e.kind, "finding_continues");
+    e.kind = kind;
+    struct tracked *t = e.code.n > 0 && e.object.n > 0 ? track(all, &e) : NULL;
     if (t == NULL) return;
-    t->is_open = slice_equal_text(e->kind, "problem") || slice_equal_text(e->kind, "finding");
-    begin(arg, t, entry->time_ms);
-    if (!t->is_open) forget(arg, t);
+    if (!begins && !continues) {
+        if (t->is_open) end(all, t, entry->time_ms);
+        if (!hold_down_may_continue(&t->hold, now_ms(all) - LOADED_SERIES_MS)) forget(all, t);
+        return;
+    }
+    /* If its beginning has been dropped, the receivers have long been told. */
+    if (!t->is_open)
+        begin(all, t, entry->time_ms, continues ? INT64_MIN : monotonic_ms(all, entry->time_ms));
+    t->recorded_ms = entry->time_ms;
+    if (continues) hold_down_check(&t->hold, 0, now_ms(all));
 }
 
 /* A problem that the status only counts may be one of those that it listed before. */
@@ -163,20 +229,66 @@ static struct history_event event_of(struct arena *a, const char *kind, const st
     return e;
 }
 
+/* A consumer that keeps crashing is stuck while it is a member, and behind while it is not. Both
+ * continue the finding group_stuck, so that they have one hold-down time and one alert. */
+static struct tracked *find_stuck(const struct history_problems *all, struct arena *a,
+                                  struct history_event e, const struct problem *p)
+{
+    if (problem_code_of(e.code) != FINDING_GROUP_FALLING_BEHIND || p->wait == NULL ||
+        p->wait->cause == WAIT_READING)
+        return NULL;
+    e.code = slice_of_text(problem_row(FINDING_GROUP_STUCK)->code);
+    struct tracked *t = find(all, key_of(a, &e));
+    return t != NULL && !is_dormant(t) ? t : NULL;
+}
+
+static bool is_covered(const struct history_problems *all, const struct tracked *effect)
+{
+    if (!hold_down_has_cover(effect->code)) return false;
+    for (struct tracked *t = all->tracked; t != NULL; t = t->hh.next) {
+        if (!t->is_open || !hold_down_covers(t->code, true, effect->code)) continue;
+        bool is_of_same_kind =
+            strcmp(problem_row(t->code)->object_kind, problem_row(effect->code)->object_kind) == 0;
+        if (is_of_same_kind && !slice_equal(t->event.object, effect->event.object)) continue;
+        bool is_due = hold_down_check(&t->hold, hold_down_time_ms(t->code, NULL), now_ms(all));
+        if (hold_down_covers(t->code, is_due, effect->code)) return true;
+    }
+    return false;
+}
+
+static void tell_alerter(struct history_problems *all, struct tracked *t, const struct problem *p)
+{
+    struct alerts *alerts = alerter_alerts(all->controller->alerter);
+    t->is_listed = true;
+    if (!t->is_open || !can_alert(t)) return;
+    if (is_covered(all, t)) { /* its hold-down time begins when the cause has ended */
+        t->hold = (struct hold_down){ 0 };
+        hold_down_begin(&t->hold, now_ms(all), now_ms(all));
+    } else if (hold_down_check(&t->hold, hold_down_time_ms(t->code, p->wait), now_ms(all))) {
+        alerts_note_due(alerts, t->code, p, t->hold.known_ms);
+    } else {
+        alerts_note_waiting(alerts, t->code, p);
+    }
+}
+
 static void note(struct history_problems *all, const char *kind, const struct problem *p)
 {
     struct arena a;
     arena_init(&a, SIZE_MAX);
     struct history_event e = event_of(&a, kind, p);
-    struct tracked *t = track(all, &e);
-    if (t != NULL) t->count += 1 + (is_shared(kind, p) ? (size_t)p->omitted : 0);
+    struct tracked *t = find_stuck(all, &a, e, p);
+    if (t == NULL) t = track(all, &e);
+    if (t != NULL) {
+        t->count += 1 + (is_shared(kind, p) ? (size_t)p->omitted : 0);
+        all->lacks_leaders |= t->code == PROBLEM_PARTITION_UNAVAILABLE;
+        tell_alerter(all, t, p);
+    }
     if (p->omitted > 0) keep_open(all, e.code);
-    if (due_urgency(all, t) != PROBLEM_URGENCY_NONE)
-        alerts_note_due(alerter_alerts(all->controller->alerter), t->code, p, t->due_ms);
     arena_close(&a);
 }
 
-/* Only a node itself can say that its disk, machine, certificate or bucket has recovered. */
+/* Only a node itself can say that its disk, machine, certificate or bucket has recovered. Such a
+ * problem may be why the node is silent, so it also becomes due. */
 static void keep_node(struct history_problems *all, const char *role, int32_t node_id)
 {
     char spaced[48], hyphenated[48];
@@ -185,10 +297,20 @@ static void keep_node(struct history_problems *all, const char *role, int32_t no
     for (struct tracked *t = all->tracked; t != NULL; t = t->hh.next) {
         struct slice object = t->event.object;
         bool is_of_machine = t->code >= PROBLEM_BROKER_DISK_FULL && t->code <= PROBLEM_BROKER_SLOW;
-        if (!t->is_open || t->code == PROBLEM_NODE_DISPUTED) continue;
-        t->count += slice_equal_text(object, hyphenated) ||
-                    slice_equal_text(object, spaced + (is_of_machine ? strlen("node ") : 0));
+        if (!t->is_open || t->is_listed || t->code == PROBLEM_NODE_DISPUTED) continue;
+        if (!slice_equal_text(object, hyphenated) &&
+            !slice_equal_text(object, spaced + (is_of_machine ? strlen("node ") : 0)))
+            continue;
+        t->count++;
+        tell_alerter(all, t, &(struct problem){ .message = t->event.detail });
     }
+}
+
+/* Without a leader, a partition can report neither these problems nor their end. */
+static bool is_reported_by_leaders(enum problem_code code)
+{
+    return (code >= PROBLEM_TRANSACTION_OVERDUE && code <= PROBLEM_DEAD_LETTERS_UNTIERED) ||
+           code == PROBLEM_TIERING_FAILING;
 }
 
 static void keep_silent_nodes(struct history_problems *all, const struct cluster_status_response *s)
@@ -209,11 +331,19 @@ static void note_findings(struct history_problems *all, const struct cluster_sta
     for (struct tracked *t = all->tracked; t != NULL; t = t->hh.next) {
         if (!t->is_open || t->count > 0) continue;
         enum problem_code code = problem_code_of(t->event.code);
-        if (!status_knows_finding(all->controller, s, code, t->event.group)) t->count++;
+        if (!status_knows_finding(all->controller, s, code, t->event.topic, t->event.group))
+            t->count++;
     }
 }
 
-static void record(struct history_problems *all, struct tracked *t)
+static void record_event(struct history_problems *all, struct history_event *e, int64_t wall_ms)
+{
+    history_record(all->controller->history,
+                   (struct history_entry){
+                       .time_ms = wall_ms, .entry_class = HISTORY_CLASS_HEALTH, .event = e });
+}
+
+static void record_change(struct history_problems *all, struct tracked *t)
 {
     struct history_event e = t->event;
     struct arena *a = &t->texts;
@@ -226,14 +356,24 @@ static void record(struct history_problems *all, struct tracked *t)
         e.detail =
             joined(a, e.detail, slice_of_text(arena_printf(a, "(and %zu more)", t->count - 1)));
     }
-    history_record(all->controller->history,
-                   (struct history_entry){ .time_ms = t->changed_ms,
-                                           .entry_class = HISTORY_CLASS_HEALTH,
-                                           .event = &e });
-    t->is_open = !t->is_open;
-    begin(all, t, t->changed_ms);
-    /* With a short hold-down time, it must still be news to a receiver. */
-    if (t->due_ms <= now_ms(all)) t->due_ms = now_ms(all) + 1;
+    record_event(all, &e, t->changed_ms);
+    if (t->is_open)
+        end(all, t, t->changed_ms);
+    else
+        begin(all, t, t->changed_ms,
+              now_ms(all) + 1); /* the next sweep is the first to pass it on */
+}
+
+static void record_continuation(struct history_problems *all, struct tracked *t)
+{
+    const struct history_set *set = history_entries(all->controller->history);
+    int64_t wall_ms = env_wall_ms(all->controller->env), age_ms = wall_ms - t->recorded_ms;
+    bool is_dropped = t->recorded_ms < history_set_dropped_before_ms(set);
+    if (age_ms < (is_dropped ? CONTINUE_PAUSE_MS_MIN : CONTINUE_EVERY_MS)) return;
+    struct history_event e = t->event;
+    e.kind = slice_of_text(slice_equal_text(e.kind, "problem") ? "problem_continues"
+                                                               : "finding_continues");
+    record_event(all, &e, t->recorded_ms = wall_ms);
 }
 
 static void finish_sweep(struct history_problems *all)
@@ -242,15 +382,19 @@ static void finish_sweep(struct history_problems *all)
     struct tracked *t, *next;
     HASH_ITER(hh, all->tracked, t, next)
     {
-        bool is_present = t->count > 0;
+        bool is_unknown = t->is_open && all->lacks_leaders && is_reported_by_leaders(t->code);
+        bool is_present = t->count > 0 || is_unknown;
         if (is_present && t->code != PROBLEM_CODES)
             alerts_keep(alerter_alerts(c->alerter), t->code);
-        if (is_present != t->is_open && t->changed_ms != 0) record(all, t);
+        if (is_present != t->is_open && t->changed_ms != 0) record_change(all, t);
+        if (is_present && t->hold.is_due) record_continuation(all, t);
         t->changed_ms = is_present != t->is_open ? env_wall_ms(all->controller->env) : 0;
         t->count = 0;
-        if (!is_present && !t->is_open) forget(all, t);
+        t->is_listed = false;
+        if (is_dormant(t) && !hold_down_may_continue(&t->hold, now_ms(all))) forget(all, t);
     }
     all->next_partition = 0;
+    all->lacks_leaders = false;
     /* The heartbeat of a rehearsal would hide an outage of the real cluster. */
     alerter_finish_sweep(c->alerter, bucket_is_rehearsal(c->node.bucket));
 }
@@ -292,11 +436,12 @@ void history_problems_date(const struct history_problems *all, const char *kind,
     arena_init(&a, SIZE_MAX);
     for (uint32_t i = 0; all != NULL && i < list->n; i++) {
         struct history_event e = event_of(&a, kind, &list->at[i]);
-        struct slice key = key_of(&a, &e);
-        struct tracked *t;
-        HASH_FIND(hh, all->tracked, key.at, key.n, t);
-        if (t != NULL) list->at[i].since_ms = t->is_open ? t->began_ms : t->changed_ms;
-        list->at[i].due_urgency = due_urgency(all, t);
+        const struct tracked *t = find_stuck(all, &a, e, &list->at[i]);
+        if (t == NULL) t = find(all, key_of(&a, &e));
+        if (t == NULL) continue;
+        list->at[i].since_ms = t->is_open ? t->began_ms : t->changed_ms;
+        if (t->hold.is_due && can_alert(t))
+            list->at[i].due_urgency = problem_alerting_of(t->code).urgency;
     }
     arena_close(&a);
 }

@@ -6,20 +6,38 @@
 #include "common/health/wait.h"
 #include "controller/state/query.h"
 
-/* As partition_silent_since_ms, and 0 without a leader. */
-static int64_t silent_since_ms(const struct wanted_partition *p, const struct sessions *sessions)
+/* Sets *since_ms as partition_silent_since_ms does. Returns false without a leader's report. */
+static bool find_silence(const struct wanted_partition *p, const struct sessions *sessions,
+                         int64_t *since_ms)
 {
     int32_t leader;
     uint32_t term;
     struct replica_report report;
     if (!sessions_leader(sessions, p->raft_group, &leader, &term) ||
         !sessions_is_alive(sessions, leader))
-        return 0;
-    for (const struct wanted_replica *r = p->replicas; r < p->replicas + p->n; r++)
-        if (r->broker == leader &&
-            sessions_report(sessions, leader, p->raft_group, r->replica_id, &report))
-            return report.silent_since_ms;
-    return 0;
+        return false;
+    for (const struct wanted_replica *r = p->replicas; r < p->replicas + p->n; r++) {
+        if (r->broker != leader ||
+            !sessions_report(sessions, leader, p->raft_group, r->replica_id, &report))
+            continue;
+        *since_ms = report.silent_since_ms;
+        return true;
+    }
+    return false;
+}
+
+bool silent_topics_can_judge(const struct wanted *w, const struct sessions *sessions,
+                             struct slice topic)
+{
+    bool has_all_reports = true;
+    for (const struct wanted_partition *p = w->partitions; p < w->partitions + w->partitions_n;
+         p++) {
+        int64_t since_ms = -1;
+        if (p->deleting || !slice_equal_text(topic, p->topic)) continue;
+        has_all_reports &= find_silence(p, sessions, &since_ms);
+        if (since_ms == 0) return true;
+    }
+    return has_all_reports;
 }
 
 /* When a topic without any record was created, if its own limit has passed since; otherwise -1. The
@@ -47,7 +65,8 @@ static void judge_topic(struct store *store, const struct wanted_partition *part
     struct wait_facts wait;
     wait_facts_init(&wait);
     for (size_t i = 0; i < n; i++) {
-        int64_t since_ms = silent_since_ms(&partitions[i], sessions);
+        int64_t since_ms = 0;
+        if (!find_silence(&partitions[i], sessions, &since_ms)) return;
         if (since_ms == 0) return;
         wait.since_ms = max_i64(wait.since_ms, since_ms);
     }

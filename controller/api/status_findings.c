@@ -51,10 +51,12 @@ static bool knows_hot_partitions(struct controller *c)
 }
 
 bool status_knows_finding(struct controller *c, const struct cluster_status_response *s,
-                          enum problem_code code, struct slice group)
+                          enum problem_code code, struct slice topic, struct slice group)
 {
     if (code >= FINDING_GROUP_STUCK && code <= FINDING_GROUP_REBALANCE_REPEATING)
         return has_coordinators(c, group);
+    if (code == FINDING_TOPIC_SILENT)
+        return silent_topics_can_judge(reconciler_wanted(c->reconciler), c->sessions, topic);
     if (code == FINDING_PARTITION_HOT) return knows_hot_partitions(c);
     if (code != FINDING_QUEUE_UNATTENDED && code != FINDING_QUEUE_DEAD_LETTERS)
         return true; /* an offline broker has no clients */

@@ -13,6 +13,6 @@ bool status_add_findings(struct controller *c, const struct request *caller, str
                          struct cluster_status_response *s);
 /* Whether a finding that the status lacks has ended, because the node that judges it has looked. */
 bool status_knows_finding(struct controller *c, const struct cluster_status_response *s,
-                          enum problem_code code, struct slice group);
+                          enum problem_code code, struct slice topic, struct slice group);
 
 #endif

@@ -31,11 +31,28 @@ static bool add_finding(const struct mirror_watch *w, const struct mirror_item *
     return !slice_is_null(kept.detail);
 }
 
+/* An item that is not copied has its own finding, and delays no other unless it is the source. */
+static const struct mirror_item *worst_delay(const struct mirror_watch *w,
+                                             const struct mirror_inventory *inv)
+{
+    const struct mirror_item *worst = NULL;
+    bool is_copying = mirror_phase_is_copying(w->row.stored.phase);
+    for (size_t i = 0; i < inv->items.n; i++) {
+        const struct mirror_item *item = &inv->items.at[i];
+        if (is_finding(item) && !is_copying) return NULL;
+        if (is_finding(item) && item->kind != MIRROR_ITEM_KIND_SOURCE) continue;
+        if (mirror_item_fails_check(item, MIRROR_MAX_AGE_MS) &&
+            (worst == NULL || item->state < worst->state))
+            worst = item;
+    }
+    return worst;
+}
+
 /* A pause, or an item that is pending or old, becomes a finding only once it has lasted. */
 static bool add_delay(const struct mirror_watch *w, struct mirror_inventory *inv, struct arena *a,
                       struct cluster_status_mirror_finding_array *out)
 {
-    const struct mirror_item *worst = mirror_inventory_worst(inv, MIRROR_MAX_AGE_MS);
+    const struct mirror_item *worst = worst_delay(w, inv);
     struct err line;
     if (worst == NULL || recovery_point_last_known_age_ms(w) <= MIRROR_MAX_AGE_MS) return true;
     mirror_item_line(worst, &line);
@@ -55,7 +72,7 @@ static bool find_in_mirror(const struct mirror_watch *w, struct arena *a,
     for (size_t i = 0; fits && i < inv.items.n; i++)
         if (is_finding(&inv.items.at[i]) && ++count <= FINDINGS_PER_MIRROR)
             fits = add_finding(w, &inv.items.at[i], a, out);
-    if (count == 0) fits = add_delay(w, &inv, a, out);
+    fits = fits && add_delay(w, &inv, a, out);
     if (fits && count > FINDINGS_PER_MIRROR) {
         mirror_inventory_not_copied(&inv, MIRROR_ITEM_KIND_SOURCE, SLICE_NULL, "more",
                                     "%zu further findings are not shown",
@@ -70,7 +87,7 @@ bool mirroring_findings(struct mirroring *m, struct arena *a,
                         struct cluster_status_mirror_finding_array *out)
 {
     mirroring_load(m);
-    uint32_t capacity = (uint32_t)m->watches.n * (FINDINGS_PER_MIRROR + 1);
+    uint32_t capacity = (uint32_t)m->watches.n * (FINDINGS_PER_MIRROR + 2);
     if (!cluster_status_mirror_finding_array_init(out, a, capacity)) return false;
     out->n = 0;
     for (size_t i = 0; i < m->watches.n; i++)

@@ -62,7 +62,7 @@ static const char *event_message(const char *code, bool closes, const struct rec
     return out;
 }
 
-/* The object is empty, because a leader of any release takes other events with a code for problems. */
+/* The class is that of settings, because flapping problems can fill their own within minutes. */
 static void record(const struct channel *c)
 {
     char message[128];
@@ -77,7 +77,7 @@ static void record(const struct channel *c)
     };
     history_record(c->alerter->history,
                    (struct history_entry){ .time_ms = env_wall_ms(c->alerter->env),
-                                           .entry_class = HISTORY_CLASS_HEALTH,
+                                           .entry_class = HISTORY_CLASS_SETTING,
                                            .event = &e });
 }
 
@@ -202,7 +202,7 @@ static void open_channels(struct alerter *a)
             (struct channel){ .alerter = a,
                               .outbox.receiver = &a->file->receivers[a->channels_n],
                               .sender.cb = on_sent };
-    history_set_each(history_entries(a->history), HISTORY_CLASS_HEALTH, 0, load_delivery, a);
+    history_set_each(history_entries(a->history), HISTORY_CLASS_SETTING, 0, load_delivery, a);
     env_timer_start_coarse(a->env, &a->send_timer, SEND_EVERY_MS, on_send_due);
 }
 

@@ -26,18 +26,45 @@ void alerts_keep(struct alerts *all, enum problem_code code)
     all->of[code].may_exist = true;
 }
 
+static bool has_room(const struct due_problems *due, size_t line_bytes)
+{
+    return due->listed < ALERT_PROBLEMS_MAX && due->lines.n + line_bytes <= LINES_BYTES_MAX;
+}
+
+static void add_problem(struct due_problems *to, const struct problem *p)
+{
+    struct slice message = utf8_shorten(p->message, MESSAGE_BYTES_MAX);
+    to->count += 1 + (size_t)p->omitted;
+    if (!has_room(to, message.n)) return;
+    to->listed++;
+    alerts_add_plain(&to->lines, message, MESSAGE_BYTES_MAX);
+    text_put(&to->lines, "\n");
+}
+
 void alerts_note_due(struct alerts *all, enum problem_code code, const struct problem *p,
-                     int64_t due_ms)
+                     int64_t known_ms)
 {
     ASSERT(problem_alerting_of(code).urgency != PROBLEM_URGENCY_NONE);
     struct due_problems *due = &all->of[code].sweeping;
-    struct slice message = utf8_shorten(p->message, MESSAGE_BYTES_MAX);
-    if (due->count == 0 || due_ms > due->latest_due_ms) due->latest_due_ms = due_ms;
-    due->count += 1 + (size_t)p->omitted;
-    if (due->listed == ALERT_PROBLEMS_MAX || due->lines.n + message.n > LINES_BYTES_MAX) return;
-    due->listed++;
-    alerts_add_plain(&due->lines, message, MESSAGE_BYTES_MAX);
-    text_put(&due->lines, "\n");
+    if (due->count == 0 || known_ms > due->latest_known_ms) due->latest_known_ms = known_ms;
+    add_problem(due, p);
+}
+
+void alerts_note_waiting(struct alerts *all, enum problem_code code, const struct problem *p)
+{
+    add_problem(&all->of[code].waiting, p);
+}
+
+static void append_waiting(struct due_problems *due, const struct due_problems *waiting)
+{
+    const char *line = waiting->lines.at;
+    due->count += waiting->count;
+    for (size_t i = 0, n; i < waiting->listed; i++, line += n + 1) {
+        n = strcspn(line, "\n");
+        if (!has_room(due, n)) return;
+        due->listed++;
+        text_append(&due->lines, line, n + 1);
+    }
 }
 
 void alerts_finish_sweep(struct alerts *all, int64_t now_ms)
@@ -49,10 +76,12 @@ void alerts_finish_sweep(struct alerts *all, int64_t now_ms)
             a->state = ALERT_OPEN;
             text_close(&a->due.lines);
             a->due = a->sweeping;
+            append_waiting(&a->due, &a->waiting);
         } else if (now_ms - a->seen_ms >= ALERT_QUIET_MS) {
             a->state = ALERT_CLOSED;
         }
-        a->sweeping = (struct due_problems){ 0 };
+        text_close(&a->waiting.lines);
+        a->sweeping = a->waiting = (struct due_problems){ 0 };
         a->may_exist = false;
     }
     all->has_swept = true;
@@ -76,6 +105,7 @@ void alerts_reset(struct alerts *all)
     for (struct alert *a = all->of; a < all->of + PROBLEM_CODES; a++) {
         text_close(&a->due.lines);
         text_close(&a->sweeping.lines);
+        text_close(&a->waiting.lines);
     }
     memset(all, 0, sizeof *all);
 }

@@ -24,7 +24,7 @@ enum alert_state {
 struct due_problems {
     struct text lines; /* the messages of the first ones */
     size_t listed, count;
-    int64_t latest_due_ms;
+    int64_t latest_known_ms;
 };
 
 struct alert {
@@ -34,6 +34,7 @@ struct alert {
     /* Of the running sweep. */
     bool may_exist;
     struct due_problems sweeping;
+    struct due_problems waiting; /* not due yet */
 };
 
 struct alerts {
@@ -44,9 +45,12 @@ struct alerts {
 
 /* The running sweep has a problem with this code, or lacks the evidence that it has ended. */
 void alerts_keep(struct alerts *all, enum problem_code code);
-/* The running sweep has a problem that has been due since `due_ms`. */
+/* The running sweep has a due problem. Sweeps have noted it since `known_ms`, due or not. */
 void alerts_note_due(struct alerts *all, enum problem_code code, const struct problem *p,
-                     int64_t due_ms);
+                     int64_t known_ms);
+/* The running sweep has a problem that is not due yet. The text of an alert includes it, because one
+ * outage hits its objects seconds apart. */
+void alerts_note_waiting(struct alerts *all, enum problem_code code, const struct problem *p);
 void alerts_finish_sweep(struct alerts *all, int64_t now_ms);
 /* The due problems and the remedy, without any markup. The caller frees the result. */
 char *alerts_text(const struct alerts *all, enum problem_code code);

@@ -10,7 +10,8 @@ static enum notice_kind difference(const struct outbox *o, const struct alerts *
     if (a->state == ALERT_CLOSED) return d->is_open ? NOTICE_CLOSE : NOTICE_NONE;
     if (o->receiver->skips[code] || problem_alerting_of(code).urgency < o->receiver->urgency)
         return NOTICE_NONE;
-    int64_t repeat_ms = a->due.latest_due_ms > d->opened_ms ? OUTBOX_UPDATE_MS : OUTBOX_REMINDER_MS;
+    bool has_news = a->due.latest_known_ms > d->opened_ms;
+    int64_t repeat_ms = has_news ? OUTBOX_UPDATE_MS : OUTBOX_REMINDER_MS;
     if (a->state == ALERT_OPEN && (!d->is_open || alerts->swept_ms - d->opened_ms >= repeat_ms))
         return NOTICE_OPEN;
     bool is_stale = d->is_open && alerts->swept_ms - d->refreshed_ms >= MINUTE_MS;

@@ -11,6 +11,7 @@
 #include "broker/partition/arrivals.h"
 #include "common/history/history.h"
 #include "common/raft/host_private.h"
+#include "controller/api/history_collector.h"
 #include "controller/api/status.h"
 #include "controller/controller.h"
 #include "proto/gen/consumer_group_heartbeat.h"
@@ -451,6 +452,31 @@ static void assert_no_finding_has_ended(struct flotilla *f)
 {
     history_set_each(history_entries(flotilla_controller(f, flotilla_leader(f))->history),
                      HISTORY_CLASS_HEALTH, 0, fail_if_ended, NULL);
+}
+
+TEST(a_consumer_that_keeps_crashing_is_one_finding_that_becomes_due)
+{
+    struct scene *s = *state;
+    struct world w;
+    open_world(&w, s);
+    commit_at(&w, STUCK, 7);
+    restart_member(&w, STUCK, 0);
+    stay_stuck(&w, 26);
+    for (int i = 0; i < 3; i++) {
+        stop_member(&w, STUCK, 0);
+        flotilla_run(s->f, 30000);
+        struct cluster_status_response status = status_of(&w);
+        history_collector_date(flotilla_controller(s->f, flotilla_leader(s->f))->history_collector,
+                               &status);
+        const struct problem *p = status.findings.at;
+        while (!slice_equal_text(p->group, "stuck")) p++;
+        assert_true(slice_equal_text(p->code, "group_falling_behind"));
+        assert_int_equal(p->due_urgency, PROBLEM_URGENCY_TICKET);
+        restart_member(&w, STUCK, 0);
+        stay_stuck(&w, 6);
+    }
+    assert_no_finding_has_ended(s->f);
+    arena_close(&w.arena);
 }
 
 TEST(a_fault_is_listed_or_called_unknown_after_its_coordinator_moves)

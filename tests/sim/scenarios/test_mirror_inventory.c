@@ -126,6 +126,9 @@ TEST(each_problem_of_a_mirror_is_listed_and_ends)
 
     flotilla_stop(t.source.f, BROKER(1));
     EVENTUALLY(has_problem("mirror_source_unreadable"));
+    assert_false(has_problem("mirror_behind"));
+    flotilla_run(t.target.f, MIRROR_MAX_AGE_MS);
+    EVENTUALLY(has_problem("mirror_behind"));
     flotilla_start(t.source.f, BROKER(1));
     EVENTUALLY(findings().n == 0);
 

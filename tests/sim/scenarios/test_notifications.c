@@ -8,9 +8,12 @@
  * Secrecy   No secret appears in a log, an event, the status or an error. */
 #include "tests/lib/c/test.h"
 
+#include "common/history/history.h"
+#include "controller/context/context.h"
 #include "tests/sim/cluster/restore_story.h"
 #include "tests/sim/cluster/sim_operator.h"
 #include "tests/sim/cluster/sim_receivers.h"
+#include "tests/sim/cluster/sim_secure.h"
 
 enum {
     NODES = 3,
@@ -37,14 +40,19 @@ static struct sim_operator op;
         INVARIANT(name, fact);                                                                     \
     } while (0)
 
-static void begin_scene(uint64_t seed, int controllers)
+static void begin_with(uint64_t seed, struct flotilla_opts opts)
 {
-    struct flotilla_opts opts = { .controllers = controllers, .brokers = NODES };
-    sim_receivers_configure(&opts);
     arena_init(&arena, SIZE_MAX);
     *HERE = served_cluster_start(f = flotilla_new(seed, &opts));
     op = (struct sim_operator){ .f = f, .admin = HERE->admin };
     assert_int_equal(operator_runs(&op, "topic create orders --replication 3 --wait"), 0);
+}
+
+static void begin_scene(uint64_t seed, int controllers)
+{
+    struct flotilla_opts opts = { .controllers = controllers, .brokers = NODES };
+    sim_receivers_configure(&opts);
+    begin_with(seed, opts);
 }
 
 static bool mentions(const char *command, const char *words)
@@ -137,7 +145,8 @@ static void one_incident(void *arg, uint64_t seed)
     flotilla_run(f, MINUTE);
     INVARIANT("Reach", paged->closes == 1 && posted->closes == 1);
     for (enum problem_code other = 0; other < PROBLEM_CODES; other++)
-        INVARIANT("Calm", other == code || PAGER->alerts[other].opens == 0);
+        if (other != PROBLEM_NODE_RESTARTING) /* replace_leader crashes the controllers */
+            INVARIANT("Calm", other == code || PAGER->alerts[other].opens == 0);
     end_scene();
 }
 
@@ -191,6 +200,214 @@ TEST(a_slow_rolling_restart_pages_no_one)
     }
     INVARIANT("Calm", PAGER->requests == 0);
     assert_true(HEARTBEATS >= 24 && HEARTBEATS <= 32);
+    end_scene();
+}
+
+TEST(two_rolling_restarts_send_nothing_even_if_they_kill_the_nodes)
+{
+    begin_scene(1, NODES);
+    for (int i = 0; i < 2 * 2 * NODES; i++) {
+        int node = i / NODES % 2 == 0 ? BROKER(1 + i % NODES) : CONTROLLER(1 + i % NODES);
+        flotilla_kill(f, node, SIM_KILL);
+        flotilla_run(f, 40000);
+        flotilla_start(f, node);
+        assert_int_equal(operator_runs(&op, "cluster status --wait --check --timeout 2m"), 0);
+    }
+    flotilla_run(f, MINUTE);
+    INVARIANT("Calm", CHAT->requests == 0);
+    end_scene();
+}
+
+static void flap(int node, bool crashes, int times)
+{
+    for (int i = 0; i < times; i++) {
+        if (crashes)
+            flotilla_kill(f, node, SIM_KILL);
+        else
+            flotilla_stop(f, node);
+        flotilla_run(f, 90000);
+        flotilla_start(f, node);
+        flotilla_run(f, 30000);
+    }
+}
+
+TEST(a_broker_in_a_crash_loop_pages_once)
+{
+    begin_scene(1, 1);
+    flap(BROKER(2), /* crashes */ true, 9);
+    INVARIANT("Reach", PAGER->alerts[PROBLEM_NODE_RESTARTING].opens == 1 && CHAT->requests == 1);
+    assert_non_null(strstr(PAGER->body, "broker 2 has crashed or been killed 4 times"));
+    assert_true(operator_sees(&op, PROBLEM_NODE_RESTARTING));
+    WITHIN("Reach", 26 * MINUTE, !PAGER->alerts[PROBLEM_NODE_RESTARTING].is_open);
+    end_scene();
+}
+
+TEST(the_absences_of_a_flapping_broker_add_up_across_leaders)
+{
+    begin_scene(1, NODES);
+    flap(BROKER(2), /* crashes */ false, 5);
+    INVARIANT("Calm", CHAT->requests == 0);
+    replace_leader();
+    flap(BROKER(2), /* crashes */ false, 3);
+    INVARIANT("Reach", PAGER->alerts[PROBLEM_BROKER_OFFLINE].opens == 1 && CHAT->requests == 1);
+    end_scene();
+}
+
+TEST(a_broker_that_is_stopped_for_maintenance_sends_nothing_until_the_mode_ends)
+{
+    begin_scene(1, 1);
+    assert_int_equal(operator_runs(&op, "broker maintenance 3 --wait"), 0);
+    flotilla_stop(f, BROKER(3));
+    flotilla_run(f, 17 * MINUTE);
+    assert_true(operator_sees(&op, PROBLEM_BROKER_IN_MAINTENANCE));
+    INVARIANT("Calm", CHAT->requests == 0);
+    assert_int_equal(operator_runs(&op, "broker maintenance 3 --off"), 0);
+    WITHIN("Reach", 10 * MINUTE + NOTICE_MS, PAGER->alerts[PROBLEM_BROKER_OFFLINE].is_open);
+    end_scene();
+}
+
+static struct sim_secure tls[FLOTILLA_NODES + 1];
+static void (*attach_receivers)(int node, struct env *env);
+
+static void install_tls(int node, struct env *env)
+{
+    struct process_id process = { node, PROCESS_CONTROLLER };
+    if (node >= BROKER(1)) process = (struct process_id){ node - BROKER(0), PROCESS_BROKER };
+    tls[node] = (struct sim_secure){ .secure.mode = SECURE_DIAL,
+                                     .certificate.identity = secure_peer_of_process(process) };
+    sim_secure_install(&tls[node], env);
+    attach_receivers(node, env);
+}
+
+TEST(a_certificate_that_disconnects_the_brokers_stays_listed_and_pages)
+{
+    struct flotilla_opts opts = { .controllers = 1, .brokers = NODES };
+    sim_receivers_configure(&opts);
+    attach_receivers = opts.before_open;
+    opts.before_open = install_tls;
+    begin_with(1, opts);
+    for (int node = BROKER(1); node <= BROKER(NODES); node++)
+        tls[node].secure.expires_ms =
+            env_wall_ms(sim_process_env(flotilla_process(f, node))) + MINUTE;
+    flotilla_run(f, MINUTE);
+    for (int node = BROKER(1); node <= BROKER(NODES); node++) flotilla_kill(f, node, SIM_KILL);
+    WITHIN("Reach", MINUTE + NOTICE_MS, PAGER->alerts[PROBLEM_CERTIFICATE_EXPIRED].is_open);
+    assert_true(operator_sees(&op, PROBLEM_CERTIFICATE_EXPIRED));
+    assert_false(mentions("cluster status", "on a new, empty one"));
+    WITHIN("Reach", 2 * MINUTE, PAGER->alerts[PROBLEM_NO_ACTIVE_BROKER].is_open);
+    assert_non_null(strstr(PAGER->body, "no broker is active; broker 1: the certificate"));
+    end_scene();
+}
+
+TEST(a_problem_becomes_due_although_its_broker_has_fallen_silent)
+{
+    begin_scene(1, 1);
+    fill_disk(BROKER(2));
+    WITHIN("set-up", NOTICE_MS, mentions("cluster events", "broker_disk_full"));
+    flotilla_kill(f, BROKER(2), SIM_KILL);
+    WITHIN("Reach", MINUTE + NOTICE_MS, PAGER->alerts[PROBLEM_BROKER_DISK_FULL].is_open);
+    assert_non_null(strstr(PAGER->body, "broker 2 is not active: its disk is full"));
+    end_scene();
+}
+
+TEST(one_outage_that_hits_two_brokers_seconds_apart_is_sent_once)
+{
+    begin_scene(1, 1);
+    const struct sim_alert *paged = &PAGER->alerts[PROBLEM_BROKER_OFFLINE];
+    flotilla_stop(f, BROKER(1));
+    flotilla_run(f, 45000);
+    flotilla_stop(f, BROKER(2));
+    WITHIN("Reach", 10 * MINUTE, paged->is_open);
+    assert_non_null(strstr(PAGER->body, "broker 1 is not active\\nbroker 2 is not active"));
+    flotilla_run(f, 17 * MINUTE);
+    INVARIANT("Reach", paged->opens == 1);
+    end_scene();
+}
+
+static enum sim_bucket_fault reject_all(void *arg, const struct sim_bucket_request *r)
+{
+    return SIM_BUCKET_REJECT;
+}
+
+TEST(a_revoked_key_of_the_bucket_is_one_ticket)
+{
+    bucket = sim_bucket_new(1);
+    struct flotilla_opts opts = story_options(1, NODES);
+    sim_receivers_configure(&opts);
+    begin_with(1, opts);
+    create_tiered("events", "delete");
+    flotilla_run(f, 20000);
+    intercept(reject_all, NULL);
+    assert_int_equal(blocking_produce_values(HERE->client, "events", 0, 0, 1), 0);
+    flotilla_run(f, 22 * MINUTE);
+    assert_true(operator_sees(&op, PROBLEM_BACKUP_LATE));
+    assert_false(operator_sees(&op, PROBLEM_BACKUP_UNUSABLE));
+    INVARIANT("Reach", CHAT->alerts[PROBLEM_BUCKET_FAILING].is_open && CHAT->requests == 1);
+    restore_story_end(NULL);
+}
+
+TEST(a_silent_topic_stays_open_while_it_has_no_leader)
+{
+    begin_scene(1, 1);
+    const struct sim_alert *posted = &CHAT->alerts[FINDING_TOPIC_SILENT];
+    assert_int_equal(operator_runs(&op, "topic config orders --set flotilla.silence.limit.ms=1m"),
+                     0);
+    WITHIN("Reach", 2 * MINUTE + NOTICE_MS, posted->is_open);
+    flotilla_kill(f, BROKER(1), SIM_KILL);
+    flotilla_kill(f, BROKER(2), SIM_KILL);
+    flotilla_run(f, 7 * MINUTE);
+    INVARIANT("Evidence", posted->closes == 0);
+    end_scene();
+}
+
+TEST(a_dead_consumer_is_reported_before_a_short_retention_overtakes_it)
+{
+    begin_scene(1, 1);
+    assert_int_equal(operator_runs(&op, "topic config orders --set retention.ms=10m"), 0);
+    assert_int_equal(operator_runs(&op, "group reset billing orders --to beginning --yes"), 0);
+    assert_int_equal(blocking_produce_values(HERE->client, "orders", 0, 0, 1), 0);
+    WITHIN("Reach", 9 * MINUTE, CHAT->alerts[FINDING_GROUP_FALLING_BEHIND].is_open);
+    end_scene();
+}
+
+static void flood_history(void)
+{
+    char filler[HISTORY_TEXT_BYTES_MAX];
+    memset(filler, 'x', sizeof filler);
+    struct controller *c = flotilla_controller(f, 1);
+    struct history_event e = { .kind = slice_of_text("finding"),
+                               .object = slice_of_text(""),
+                               .message = slice_of(filler, sizeof filler) };
+    for (size_t bytes = 0; bytes <= HISTORY_EVENT_BYTES_MAX; bytes += sizeof filler)
+        history_record(c->history, (struct history_entry){ .time_ms = env_wall_ms(c->env),
+                                                           .entry_class = HISTORY_CLASS_HEALTH,
+                                                           .event = &e });
+}
+
+static void restart_controller(void)
+{
+    flotilla_stop(f, CONTROLLER(1));
+    flotilla_start(f, CONTROLLER(1));
+}
+
+TEST(a_flood_of_events_neither_repeats_an_alert_nor_keeps_it_open)
+{
+    begin_scene(1, 1);
+    const struct sim_alert *paged = &PAGER->alerts[PROBLEM_BROKER_OFFLINE];
+    flotilla_stop(f, BROKER(2));
+    WITHIN("Reach", 10 * MINUTE + NOTICE_MS, paged->is_open);
+    flood_history();
+    flotilla_run(f, 20000);
+    restart_controller();
+    flotilla_run(f, MINUTE);
+    assert_true(mentions("cluster status", "\"due\": \"page\""));
+    flotilla_run(f, 16 * MINUTE);
+    INVARIANT("Reach", paged->opens == 1);
+    flotilla_start(f, BROKER(2));
+    flotilla_run(f, MINUTE);
+    flood_history();
+    restart_controller();
+    WITHIN("Reach", 5 * MINUTE + NOTICE_MS, paged->closes == 1);
     end_scene();
 }
 

@@ -2,6 +2,8 @@
 
 #include <stdlib.h>
 
+#include "common/health/wait.h"
+#include "controller/notify/hold_down.h"
 #include "tests/lib/c/test.h"
 
 #define PAGE PROBLEM_PARTITION_UNAVAILABLE
@@ -154,4 +156,33 @@ TEST(every_text_is_within_its_limit_and_has_its_whole_remedy)
         free(text);
     }
     alerts_reset(&alerts);
+}
+
+static int64_t hold_down_s(enum wait_cause cause, int limit_minutes, int loss_minutes)
+{
+    struct wait_facts wait = { .waited_ms = INT32_MAX,
+                               .limit_ms = (int64_t)limit_minutes * MINUTE_MS,
+                               .cause = (uint8_t)cause,
+                               .loses_records_in_ms = (int64_t)loss_minutes * MINUTE_MS };
+    return hold_down_time_ms(FINDING_GROUP_FALLING_BEHIND, &wait) / 1000;
+}
+
+TEST(a_lagging_group_is_due_sooner_without_a_member_with_a_low_limit_or_before_a_loss)
+{
+    assert_int_equal(hold_down_s(WAIT_READING, 15, -1), 30 * 60);
+    assert_int_equal(hold_down_s(WAIT_NO_MEMBER, 60, 600), 5 * 60);
+    assert_int_equal(hold_down_s(WAIT_NO_MEMBER, 1, -1), 20);
+    assert_int_equal(hold_down_s(WAIT_NO_MEMBER, 15, 5), 0);
+}
+
+TEST(episodes_add_up_from_the_fourth_until_five_quiet_minutes)
+{
+    struct hold_down h = { 0 };
+    for (int64_t i = 1, at_ms = 0; i <= HOLD_DOWN_FLAPS + 1; i++, at_ms += ALERT_QUIET_MS) {
+        if (i > HOLD_DOWN_FLAPS) at_ms += MINUTE_MS;
+        hold_down_begin(&h, at_ms, at_ms);
+        assert_int_equal(hold_down_check(&h, MINUTE_MS + 1, at_ms + MINUTE_MS),
+                         i == HOLD_DOWN_FLAPS);
+        hold_down_end(&h, at_ms + MINUTE_MS);
+    }
 }

@@ -1,0 +1,76 @@
+#include "controller/notify/hold_down.h"
+
+#include "common/health/wait.h"
+#include "controller/notify/alerts.h"
+
+/* The table's times for findings about lag are meant for the default limit, or a higher one. */
+enum { USUAL_LAG_LIMIT_MS = 15 * MINUTE_MS };
+
+/* Unless it is planned, a cause is at least as urgent as its effect, and is due sooner. */
+static const struct cover {
+    enum problem_code cause, effect;
+    bool is_planned; /* it covers the effect before it is due */
+} covers[] = {
+    { PROBLEM_BUCKET_FAILING, PROBLEM_BACKUP_LATE, .is_planned = false },
+    { PROBLEM_BUCKET_FAILING, PROBLEM_TIERING_FAILING, .is_planned = false },
+    { PROBLEM_BUCKET_FENCED, PROBLEM_BACKUP_LATE, .is_planned = false },
+    { PROBLEM_BUCKET_FENCED, PROBLEM_TIERING_FAILING, .is_planned = false },
+    { PROBLEM_MIRROR_BEHIND, PROBLEM_MIRROR_SOURCE_UNREADABLE, .is_planned = false },
+    { PROBLEM_BROKER_IN_MAINTENANCE, PROBLEM_PARTITION_DEGRADED, .is_planned = true },
+};
+#define COVERS_END (covers + sizeof covers / sizeof *covers)
+
+int64_t hold_down_time_ms(enum problem_code code, const struct wait_facts *wait)
+{
+    if (wait == NULL || !wait_is_over_limit(wait))
+        return (int64_t)problem_alerting_of(code).hold_down_minutes * MINUTE_MS;
+    /* Only a group that reads can catch up by itself. */
+    if (code == FINDING_GROUP_FALLING_BEHIND && wait->cause != WAIT_READING)
+        code = FINDING_GROUP_STUCK;
+    int64_t time_ms = (int64_t)problem_alerting_of(code).hold_down_minutes * MINUTE_MS;
+    if (wait->loses_records_in_ms >= 0 && wait->loses_records_in_ms <= 2 * time_ms) return 0;
+    return wait->limit_ms < USUAL_LAG_LIMIT_MS ? time_ms * wait->limit_ms / USUAL_LAG_LIMIT_MS
+                                               : time_ms;
+}
+
+bool hold_down_may_continue(const struct hold_down *h, int64_t now_ms)
+{
+    return h->episodes > 0 && now_ms - h->ended_ms < ALERT_QUIET_MS;
+}
+
+void hold_down_begin(struct hold_down *h, int64_t began_ms, int64_t known_ms)
+{
+    if (!hold_down_may_continue(h, began_ms)) *h = (struct hold_down){ 0 };
+    h->episodes++;
+    h->began_ms = began_ms;
+    if (!h->was_due) h->known_ms = known_ms;
+}
+
+void hold_down_end(struct hold_down *h, int64_t ended_ms)
+{
+    h->earlier_ms += ended_ms - h->began_ms;
+    h->ended_ms = ended_ms;
+    h->is_due = false;
+}
+
+bool hold_down_check(struct hold_down *h, int64_t time_ms, int64_t now_ms)
+{
+    int64_t earlier_ms = h->episodes >= HOLD_DOWN_FLAPS ? h->earlier_ms : 0;
+    h->is_due |= earlier_ms + now_ms - h->began_ms >= time_ms;
+    h->was_due |= h->is_due;
+    return h->is_due;
+}
+
+bool hold_down_covers(enum problem_code cause, bool is_cause_due, enum problem_code effect)
+{
+    for (const struct cover *c = covers; c < COVERS_END; c++)
+        if (c->cause == cause && c->effect == effect) return is_cause_due || c->is_planned;
+    return false;
+}
+
+bool hold_down_has_cover(enum problem_code effect)
+{
+    for (const struct cover *c = covers; c < COVERS_END; c++)
+        if (c->effect == effect) return true;
+    return false;
+}
