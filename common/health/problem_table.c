@@ -21,7 +21,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .alerting = PAGE_AFTER(1),
         .forbids_stop = true,
         .meaning = "No controller leader responds, so the metadata cannot change and nothing "
-                   "else is known.",
+                   "else is known. No alert can be sent, so only the missing heartbeat reports it.",
         .remedy = "Start the controllers. If most are permanently lost, recover them.",
         .page = "operations/recover-controllers.md",
     },
@@ -57,7 +57,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     [PROBLEM_NOTIFICATIONS_FAILING] = {
         "notifications_failing", PROBLEM_SEVERITY_WARNING, "cluster",
         .alerting = TICKET_AFTER(5),
-        .meaning = "The leader cannot use `notify.file`, or a receiver has failed for 15 minutes.",
+        .meaning = "A controller cannot use `notify.file`, or a receiver has failed for 15 minutes.",
         .remedy = "Correct the file, and run `flotilla notify test`.",
     },
 

@@ -2,7 +2,7 @@
  * 2. The leader loads from the history what each receiver has been told. It does so again whenever
  *    the file changes.
  * 3. Every two seconds, it sends each idle receiver the next notice of its outbox.
- * 4. It records each delivery in the history.
+ * 4. It records each delivery in the history, and the first of a series of failures.
  *
  * A failed notice stays in the outbox. A delivery whose event has not reached the next leader is
  * repeated, with the same key. */
@@ -16,7 +16,11 @@
 #include "controller/notify/outbox.h"
 #include "controller/notify/sender.h"
 
-enum { SEND_EVERY_MS = 2000, READ_EVERY_MS = 10000 };
+enum {
+    SEND_EVERY_MS = 2000,
+    READ_EVERY_MS = 10000,
+    FAILURES_PER_EVENT = 100, /* so that the history's day has one of a lasting series */
+};
 
 struct channel {
     struct alerter *alerter;
@@ -55,24 +59,29 @@ static int64_t now_ms(const struct alerter *a)
 
 /* ---- the history ---- */
 
-static const char *event_message(const char *code, bool closes, const struct receiver *r,
-                                 char out[128])
+enum outcome { OUTCOME_OPENED, OUTCOME_CLOSED, OUTCOME_FAILED, OUTCOMES };
+
+static const char *const event_kinds[OUTCOMES] = { "alert", "alert_ended", "alert_failed" };
+
+static const char *event_message(enum problem_code code, enum outcome outcome,
+                                 const struct receiver *r, char out[128])
 {
-    snprintf(out, 128, "%s%s sent to %s", closes ? "end of " : "", code, r->name);
+    snprintf(out, 128, "%s%s %s to %s", outcome == OUTCOME_CLOSED ? "end of " : "",
+             problem_row(code)->code, outcome == OUTCOME_FAILED ? "not delivered" : "sent",
+             r->name);
     return out;
 }
 
 /* The class is that of settings, because flapping problems can fill their own within minutes. */
-static void record(const struct channel *c)
+static void record(const struct channel *c, enum outcome outcome)
 {
     char message[128];
-    const char *code = problem_row(c->sending.code)->code;
-    bool closes = c->sending.kind == NOTICE_CLOSE;
     struct history_event e = {
-        .kind = slice_of_text(closes ? "alert_ended" : "alert"),
-        .code = slice_of_text(code),
+        .kind = slice_of_text(event_kinds[outcome]),
+        .code = slice_of_text(problem_row(c->sending.code)->code),
         .object = slice_of_text(""),
-        .message = slice_of_text(event_message(code, closes, c->outbox.receiver, message)),
+        .message =
+            slice_of_text(event_message(c->sending.code, outcome, c->outbox.receiver, message)),
         .permission = HISTORY_PERMISSION_DESCRIBE,
     };
     history_record(c->alerter->history,
@@ -85,17 +94,24 @@ static void load_delivery(void *arg, const struct history_entry *entry)
 {
     struct alerter *a = arg;
     const struct history_event *e = entry->event;
-    bool closes = slice_equal_text(e->kind, "alert_ended");
-    if (!closes && !slice_equal_text(e->kind, "alert")) return;
+    enum outcome outcome = 0;
+    while (outcome < OUTCOMES && !slice_equal_text(e->kind, event_kinds[outcome])) outcome++;
+    if (outcome == OUTCOMES) return;
     int64_t age_ms = env_wall_ms(a->env) - entry->time_ms;
-    struct notice told = { closes ? NOTICE_CLOSE : NOTICE_OPEN, problem_code_of(e->code),
-                           now_ms(a) - (age_ms > 0 ? age_ms : 0) };
+    struct notice told = { outcome == OUTCOME_CLOSED ? NOTICE_CLOSE : NOTICE_OPEN,
+                           problem_code_of(e->code), now_ms(a) - (age_ms > 0 ? age_ms : 0) };
     for (size_t i = 0; i < a->channels_n && told.code != PROBLEM_CODES; i++) {
         char message[128];
-        struct outbox *o = &a->channels[i].outbox;
-        if (slice_equal_text(e->message, event_message(problem_row(told.code)->code, closes,
-                                                       o->receiver, message)))
-            outbox_note_delivery(o, told);
+        struct channel *c = &a->channels[i];
+        if (!slice_equal_text(e->message,
+                              event_message(told.code, outcome, c->outbox.receiver, message)))
+            continue;
+        if (outcome == OUTCOME_FAILED) {
+            outbox_note_failure(&c->outbox, told, told.swept_ms);
+            err_set(&c->last_failure, "it has not been tried again yet");
+        } else {
+            outbox_note_delivery(&c->outbox, told);
+        }
     }
 }
 
@@ -111,6 +127,9 @@ static void on_sent(struct sender *s)
                    code, s->outcome);
         err_set(&c->last_failure, "%s", s->outcome);
         outbox_note_failure(&c->outbox, c->sending, now_ms(a));
+        if (c->sending.kind != NOTICE_REFRESH &&
+            c->outbox.of[c->sending.code].failures % FAILURES_PER_EVENT == 1)
+            record(c, OUTCOME_FAILED);
         if (now_ms(a) < a->inherits_failure_until_ms)
             c->outbox.failing_since_ms = now_ms(a) - ALERTER_FAILING_MS;
         return;
@@ -119,7 +138,7 @@ static void on_sent(struct sender *s)
     if (c->sending.kind == NOTICE_REFRESH) return;
     TRACE_INFO(a->env->trace, "alert delivered receiver=%s code=%s state=%s", name, code,
                c->sending.kind == NOTICE_CLOSE ? "closed" : "open");
-    record(c);
+    record(c, c->sending.kind == NOTICE_CLOSE ? OUTCOME_CLOSED : OUTCOME_OPENED);
 }
 
 static void send_next(struct alerter *a, struct channel *c)

@@ -32,14 +32,14 @@ struct notice {
 struct delivery {
     bool is_open;
     int64_t opened_ms, refreshed_ms; /* the sweeps that the last such notices described */
-    uint32_t failures;               /* of the notice that is still to be sent */
+    uint32_t failures;               /* since the code's last delivery */
 };
 
 struct outbox {
     const struct receiver *receiver;
     struct delivery of[PROBLEM_CODES];
     int64_t failed_ms, pause_ms; /* the pause is 0 after a delivery */
-    bool is_failing;             /* a notice that has failed is still to be sent */
+    bool is_failing;             /* some code has failures */
     int64_t failing_since_ms;
 };
 

@@ -390,6 +390,24 @@ static void restart_controller(void)
     flotilla_start(f, CONTROLLER(1));
 }
 
+TEST(a_pager_that_has_missed_a_short_alert_is_failing_until_a_delivery)
+{
+    begin_scene(1, 1);
+    const struct sim_alert *warned = &CHAT->alerts[PROBLEM_NOTIFICATIONS_FAILING];
+    PAGER->fault = SIM_RECEIVER_REJECTS;
+    fill_disk(BROKER(1));
+    WITHIN("set-up", MINUTE + NOTICE_MS, PAGER->requests > 0);
+    sim_disk_set_others(flotilla_disk(f, BROKER(1)), 0);
+    WITHIN("Reach", 20 * MINUTE + NOTICE_MS, warned->is_open);
+    unsigned heartbeats = HEARTBEATS;
+    restart_controller();
+    flotilla_run(f, 8 * MINUTE);
+    INVARIANT("Evidence", warned->closes == 0 && HEARTBEATS == heartbeats);
+    PAGER->fault = SIM_RECEIVER_WORKS;
+    WITHIN("Reach", 10 * MINUTE + NOTICE_MS, !warned->is_open);
+    end_scene();
+}
+
 TEST(a_flood_of_events_neither_repeats_an_alert_nor_keeps_it_open)
 {
     begin_scene(1, 1);

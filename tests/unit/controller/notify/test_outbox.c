@@ -118,12 +118,15 @@ TEST(pauses_grow_to_five_minutes_but_not_for_a_new_alert)
     assert_true(n.kind == NOTICE_OPEN && n.code == PAGE);
 }
 
-TEST(a_receiver_that_was_down_misses_an_alert_that_has_ended)
+TEST(a_receiver_that_has_missed_an_alert_is_failing_until_it_gets_the_end)
 {
     begin("slack");
     note(PAGE, 0);
     outbox_note_failure(&outbox, sweep_after(1), now_ms);
-    assert_int_equal(sweep_after(ALERT_QUIET_MS).kind, NOTICE_NONE);
+    struct notice n = sweep_after(ALERT_QUIET_MS);
+    assert_true(n.kind == NOTICE_CLOSE && outbox.is_failing);
+    outbox_note_delivery(&outbox, n);
+    assert_int_equal(sweep_after(1).kind, NOTICE_NONE);
     assert_false(outbox.is_failing);
 }
 
