@@ -10,6 +10,7 @@
  * because nothing is ever written to the source. Other calls end. */
 #include "common/base/assert.h"
 #include "common/kafka_client/client_private.h"
+#include "common/net/link_progress.h"
 #include "proto/gen/find_coordinator.h"
 #include "proto/gen/metadata.h"
 #include "proto/kafka_error.h"
@@ -21,7 +22,8 @@ enum {
     PAUSE_MS = 100,
     FIND_COORDINATOR_VERSION_MAX = 3, /* the last with a single key */
     DECODED_BYTES_MAX = 256 << 20,
-    LONG_POLL_TRANSFER_MS_MAX = 3600000, /* the largest response at 23 KiB/s */
+    TRANSFER_MS_MAX = 3600000, /* the largest response at 23 KiB/s */
+    UPLOAD_CHECKS = 8,         /* within one timeout */
 };
 
 static struct env *env_of(const struct kafka_attempt *a)
@@ -332,14 +334,30 @@ static uint64_t timeout_us(const struct kafka_call *call)
     return (call->timeout_ms != 0 ? call->timeout_ms : TIMEOUT_DEFAULT_MS) * 1000;
 }
 
-/* A fixed deadline would make a slow link fetch the same large batch for ever. */
+static void on_stall_check(struct env_timer *timer);
+
+/* No event tells of an upload's progress, so a direct client, which may send records, samples it. */
+static void plan_stall_check(struct kafka_attempt *a)
+{
+    uint64_t delay_us = left_us(a), sample_us = timeout_us(a->call) / UPLOAD_CHECKS;
+    if (a->client->is_direct && sample_us < delay_us) delay_us = sample_us;
+    env_timer_start_us(env_of(a), &a->timer, delay_us, on_stall_check);
+}
+
+/* A fixed deadline would make a slow link transfer the same bytes for ever, so the timeout counts
+ * from the last progress in either direction. */
 static void on_stall_check(struct env_timer *timer)
 {
     struct kafka_attempt *a = CONTAINER_OF(timer, struct kafka_attempt, timer);
-    uint64_t heard_us = link_heard_us(a->connection->link);
-    if (heard_us > a->sent_us) a->deadline_us = heard_us + timeout_us(a->call);
+    uint64_t progress_us = link_heard_us(a->connection->link);
+    size_t before_bytes = a->unacknowledged_bytes;
+    a->unacknowledged_bytes = link_unacknowledged_bytes(a->connection->link);
+    if (before_bytes > 0 && a->unacknowledged_bytes != before_bytes)
+        progress_us = env_now_us(env_of(a));
+    if (progress_us > a->sent_us && progress_us + timeout_us(a->call) > a->deadline_us)
+        a->deadline_us = progress_us + timeout_us(a->call);
     if (left_us(a) > 0) {
-        env_timer_start_us(env_of(a), &a->timer, left_us(a), on_stall_check);
+        plan_stall_check(a);
         return;
     }
     a->has_stalled = true;
@@ -353,9 +371,10 @@ static void send_request(struct kafka_attempt *a, struct writer *take_w)
     a->is_sent = true;
     a->sent_us = env_now_us(env_of(a));
     a->connection->sent_n++;
-    if (a->connection->is_for_long_polls) {
-        env_timer_start_us(env_of(a), &a->timer, left_us(a), on_stall_check);
-        timeout_ms = LONG_POLL_TRANSFER_MS_MAX;
+    if (a->client->is_direct || a->connection->is_for_long_polls) {
+        a->unacknowledged_bytes = 0;
+        plan_stall_check(a);
+        timeout_ms += TRANSFER_MS_MAX;
     }
     call_send(&a->request, take_w, timeout_ms, on_response);
 }

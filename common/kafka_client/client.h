@@ -109,7 +109,7 @@ struct kafka_call {
     int16_t version_min, version_max;
     struct kafka_target to; /* zeroed: any broker */
     bool is_long_poll; /* uses a second connection, so that other calls do not wait behind it */
-    /* In all; 0 = 30 s. A long poll gets it anew whenever a part of its response arrives. */
+    /* 0 = 30 s. For a long poll or a direct client it counts from the last progress, else in all. */
     uint64_t timeout_ms;
     /* The generated request struct, valid until the callback. If its layout depends on the version,
      * set `build` instead. That is called just before each send, and its arena has no limit. */

@@ -89,8 +89,9 @@ struct kafka_attempt {
     size_t tries;       /* of "any broker" */
     struct kafka_failure failure;
     uint64_t deadline_us, sent_us;
-    uint64_t waiting_since_us; /* for `connection`; 0 once the call has failed */
-    struct env_timer timer;    /* runs unless the link has the request and its deadline */
+    size_t unacknowledged_bytes; /* of the connection, at the last stall check */
+    uint64_t waiting_since_us;   /* for `connection`; 0 once the call has failed */
+    struct env_timer timer;      /* runs unless the link has the request and its deadline */
     struct kafka_connection *connection;
     struct call request;
     bool is_sent, is_canceled, has_stalled;

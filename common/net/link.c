@@ -20,6 +20,7 @@
 
 #include "common/base/assert.h"
 #include "common/net/link_private.h"
+#include "common/net/link_progress.h"
 
 enum {
     ANSWER_BYTES_MIN = 4, /* a correlation id */
@@ -649,6 +650,13 @@ uint64_t link_behind_us(const struct link *k)
 size_t link_queued_bytes(const struct link *k)
 {
     return k->framed == NULL ? 0 : framed_out_bytes(k->framed);
+}
+
+size_t link_unacknowledged_bytes(const struct link *k)
+{
+    if (k->framed == NULL) return 0;
+    const struct env_stream *stream = framed_stream(k->framed);
+    return stream->ops->untaken(stream);
 }
 
 size_t link_requests(const struct link *k)
