@@ -51,3 +51,14 @@ def test_id_of_the_subject_and_topic_without_a_subject_take_the_bytes(clusters):
     for topic in "refunds", "scratch":
         source.flotilla("produce", topic, "--input", "json", stdin=exported(source))
         assert json.loads(source.flotilla("consume", topic, "--decode").splitlines()[-1]) == REFUND
+
+
+def test_alias_admits_the_ids_of_its_target_and_no_others(clusters):
+    source, target = clusters
+    for cluster in clusters:
+        cluster.flotilla("topic", "create", "aliased", "--partitions", 1, "--wait")
+        cluster.flotilla("schema", "config", "aliased-value", "--alias", "refunds-value")
+    source.flotilla("produce", "aliased", "--input", "json", "--encode", stdin=exported(source, "--decode"))
+    assert json.loads(source.flotilla("consume", "aliased", "--decode")) == REFUND
+    done = target.run("produce", "aliased", "--input", "json", stdin=exported(source))
+    assert done.returncode == 1 and "schema id 1 is not in subject aliased-value" in done.stderr

@@ -9,18 +9,20 @@
 static void find_subject(struct copied_ids *ids, struct cli *cli, struct registry *registry,
                          const char *subject)
 {
-    json_t *versions = NULL;
+    json_t *latest = NULL;
     struct err err;
-    enum status s = registry_get_versions(registry, slice_of_text(subject), &versions, &err);
-    json_decref(versions);
+    enum status s = registry_get_version(registry, slice_of_text(subject), -1, &latest, &err);
+    const char *target = json_string_value(json_object_get(latest, "subject"));
+    ids->subject = target != NULL ? arena_printf(&cli->arena, "%s", target) : subject;
+    json_decref(latest);
     ids->admits = s == STATUS_OK ? COPIED_IDS_OF_SUBJECT : COPIED_IDS_ANY;
     if (s != STATUS_OK && s != STATUS_NOT_FOUND)
         cli_warn(cli, "schema ids cannot be compared with subject %s: %s", subject, err.text);
 }
 
-/* NOT_FOUND if no version of the subject has that id. */
+/* NOT_FOUND if no version of the subject has that id. `target` differs from it if it is an alias. */
 static enum status find_id(struct registry *registry, int32_t id, const char *subject,
-                           struct err *err)
+                           const char *target, struct err *err)
 {
     char text[SCHEMA_ID_SIZE];
     json_t *uses = NULL;
@@ -29,7 +31,7 @@ static enum status find_id(struct registry *registry, int32_t id, const char *su
     bool is_found = false;
     for (size_t i = 0; i < json_array_size(uses); i++) {
         const char *name = json_string_value(json_object_get(json_array_get(uses, i), "subject"));
-        is_found |= name != NULL && strcmp(name, subject) == 0;
+        is_found |= name != NULL && strcmp(name, target) == 0;
     }
     json_decref(uses);
     return s == STATUS_OK && !is_found ? STATUS_NOT_FOUND : s;
@@ -45,7 +47,7 @@ bool copied_ids_admit(struct copied_ids *ids, struct cli *cli, struct registry *
     const char *subject = arena_printf(&cli->arena, "%s-%s", copied.topic, part);
     if (ids->admits == COPIED_IDS_UNKNOWN) find_subject(ids, cli, registry, subject);
     if (ids->admits == COPIED_IDS_ANY) return true;
-    enum status s = find_id(registry, copied.id, subject, err);
+    enum status s = find_id(registry, copied.id, subject, ids->subject, err);
     if (s == STATUS_NOT_FOUND)
         err_set(err,
                 "its schema id %d is not in subject %s, and can mean another schema in "

@@ -13,6 +13,7 @@
 /* All zeros has not asked the registry yet. */
 struct copied_ids {
     enum { COPIED_IDS_UNKNOWN, COPIED_IDS_ANY, COPIED_IDS_OF_SUBJECT } admits;
+    const char *subject; /* after following an alias; in the command's arena */
     int32_t *admitted;
     size_t n, capacity;
 };
