@@ -32,6 +32,7 @@ enum {
     LEAVE_MS = 3000,
     WAIT_MS = 250,
     BRIEF_WAIT_MS = 20, /* while another leader may need the records that this one is asked for */
+    IDLE_PER_WAIT = 8,  /* that wait grows to this fraction of the time without records */
     PAUSE_MS = 100,
     HEARTBEAT_MS_MAX = 1000,
     FETCH_RECORDS = 500,
@@ -504,6 +505,23 @@ static bool are_all_idle(const struct member *m)
     return true;
 }
 
+/* A reader that takes fewer records than there are leaders makes these wait in turn. */
+static int32_t choose_wait_ms(const struct member *m, int64_t total)
+{
+    if (!are_all_idle(m)) return BRIEF_WAIT_MS;
+    uint64_t wait_ms = (loop_now_ms(&m->cli->loop) - m->progress_ms) / IDLE_PER_WAIT;
+    if (total >= (int64_t)m->sessions_n || wait_ms > WAIT_MS) return WAIT_MS;
+    return wait_ms > BRIEF_WAIT_MS ? (int32_t)wait_ms : BRIEF_WAIT_MS;
+}
+
+/* The last records of --count must not wait for an idle leader in every turn, but that leader must be
+ * asked again in time, because it may have got records. */
+static bool skips_turn(const struct member *m, const struct session *s)
+{
+    return s->is_idle && m->left <= FETCH_RECORDS &&
+           loop_now_ms(&m->cli->loop) < s->locked_ms + WAIT_MS;
+}
+
 /* Divides the records that the reader is expected to take among the leaders. An idle leader is asked
  * for one. The others take turns at the rest, because small shares would each cost a commit. */
 static void send_fetches(struct member *m)
@@ -512,15 +530,14 @@ static void send_fetches(struct member *m)
     int64_t total = is_paced && m->acquire_max < m->left ? m->acquire_max : m->left;
     int64_t wanted = total < FETCH_RECORDS ? total : FETCH_RECORDS, unasked = total;
     bool are_idle = are_all_idle(m), is_busy = false;
-    int32_t wait_ms = are_idle && total >= (int64_t)m->sessions_n ? WAIT_MS : BRIEF_WAIT_MS;
+    int32_t wait_ms = choose_wait_ms(m, total);
     for (const struct session *s = m->sessions; s < m->sessions + m->sessions_n; s++) {
         unasked -= s->asked_records;
         is_busy |= s->fetch != NULL && !s->is_idle;
     }
     for (size_t i = 0, first = m->turn; i < m->sessions_n; i++) {
         struct session *s = &m->sessions[(first + i) % m->sessions_n];
-        /* The last records of --count must not wait for an idle leader's turn. */
-        if (s->fetch != NULL || (s->is_idle && !are_idle && m->left <= FETCH_RECORDS)) continue;
+        if (s->fetch != NULL || (!are_idle && skips_turn(m, s))) continue;
         if (unasked <= 0 || (!s->is_idle && is_busy && unasked < wanted)) return;
         int64_t records = s->is_idle ? 1 : unasked < wanted ? unasked : wanted;
         send_fetch(m, s, records, wait_ms);
