@@ -3,7 +3,8 @@
  * 1. Send a Fetch to every leader of the first unfinished topic. It also names the leader's ranges of
  *    the following topics, so that many small topics cost no request each.
  * 2. Take the responses in the order of the leaders, so that the output does not depend on timing.
- * 3. Keep a response that has records of later topics. It takes the place of a Fetch in their step 1.
+ * 3. Keep a response that has records of later topics. It takes the place of a Fetch in their step 1,
+ *    unless the earlier topics have cut it short, which would change the order of the partitions.
  *
  * A round of a read that follows the topics takes these:
  *
@@ -27,6 +28,7 @@ enum {
     WAIT_MS = 250,     /* after which the command can heed a signal, or send a heartbeat */
     STEP_WAIT_MS = 10, /* the records exist, unless they lie beyond the last stable offset */
     PAUSE_MS = 100,
+    ON_WAIT_MS = 1000,
     /* Many leaders share the first, but each may send the second. */
     ROUND_BYTES = 32 << 20,
     FETCH_BYTES_MIN = 1 << 20,
@@ -40,6 +42,7 @@ struct asked_range {
     struct consume_range *range;
     int64_t offset;
     const struct fetch_partition_result *result; /* NULL if the response has none */
+    bool is_cut_short; /* a Fetch that began with its topic might have brought more */
 };
 
 typedef ARRAY_OF(struct asked_range) asked_ranges;
@@ -170,11 +173,38 @@ static void send_fetch(struct fetcher *f, int32_t leader, size_t topics_n, size_
     for (; lf->asked_n < asked.n; lf->asked_n++) lf->asked[lf->asked_n] = asked.at[lf->asked_n];
     ARRAY_FREE(&asked);
     lf->lookups = f->lookups;
-    r->call.is_long_poll = f->is_following;
+    r->call.is_long_poll = f->is_following || f->on_wait != NULL;
     leader_requests_send(&f->requests, r, &fetch, q, REQUEST_MS);
 }
 
 /* ---- responses ---- */
+
+/* A read that follows needs one response, and any other read needs all. */
+static bool lacks_responses(const struct fetcher *f)
+{
+    size_t running_n = 0, n = 0;
+    for (const struct leader_request *r = f->requests.oldest; r != NULL; r = r->next, n++)
+        running_n += r->call.is_running;
+    return running_n > 0 && (!f->is_following || running_n == n);
+}
+
+static void on_wait_timer(struct env_timer *timer)
+{
+    loop_over(&cli_of(CONTAINER_OF(timer, struct fetcher, wait_timer))->loop);
+}
+
+/* On a slow link, a round can take longer than a group's session. Returns false if it is to stop. */
+static bool await_responses(struct fetcher *f)
+{
+    struct env *env = cli_of(f)->loop.env;
+    while (!f->sink.is_stopped && lacks_responses(f)) {
+        if (f->on_wait != NULL) env_timer_start(env, &f->wait_timer, ON_WAIT_MS, on_wait_timer);
+        brokers_wait_any(f->requests.brokers);
+        env_timer_stop(env, &f->wait_timer);
+        if (f->on_wait != NULL && lacks_responses(f)) f->sink.is_stopped = !f->on_wait(f->sink.arg);
+    }
+    return !f->sink.is_stopped;
+}
 
 static int require_topic(struct offsets *t, const struct topic_place *before)
 {
@@ -307,7 +337,7 @@ static int follow(struct fetcher *f)
     for (size_t i = 0; i < leaders.n; i++)
         if (!leader_requests_has(&f->requests, leaders.at[i]))
             send_fetch(f, leaders.at[i], f->n, leaders.n);
-    struct leader_request *r = leader_requests_next(&f->requests);
+    struct leader_request *r = await_responses(f) ? leader_requests_next(&f->requests) : NULL;
     if (r == NULL) return CLI_DONE;
     struct leader_fetch *lf = r->context;
     uint64_t advances = f->advances;
@@ -324,12 +354,35 @@ static int follow(struct fetcher *f)
 
 /* ---- a read that ends ---- */
 
+/* Only the first batch of a response may exceed a partition's limit, and the response has a limit too. */
+static void mark_cut_short(struct fetcher *f, struct leader_fetch *lf)
+{
+    size_t before_bytes = 0;
+    for (size_t first = 0, end = 0; first < lf->filled_n; first = end) {
+        size_t source = lf->asked[first].source;
+        size_t limit_bytes = (size_t)f->sources[source].plan.partition_bytes;
+        bool is_cut_short = false;
+        for (; end < lf->asked_n && lf->asked[end].source == source; end++) {
+            const struct fetch_partition_result *p = lf->asked[end].result;
+            size_t size_bytes = p != NULL ? records_size_bytes(&p->records) : 0;
+            is_cut_short |=
+                size_bytes == 0 || before_bytes + limit_bytes > (size_t)lf->request.max_bytes;
+            before_bytes += size_bytes;
+        }
+        if (first == 0 || !is_cut_short) continue;
+        for (size_t i = first; i < end; i++) lf->asked[i].is_cut_short = true;
+        f->cut_short = source;
+    }
+}
+
 static void drop_used_responses(struct fetcher *f)
 {
     size_t kept = 0;
     for (size_t i = 0; i < f->ahead.n; i++) {
         struct leader_fetch *lf = f->ahead.at[i]->context;
-        while (lf->next < lf->filled_n && lf->asked[lf->next].source < f->first) lf->next++;
+        while (lf->next < lf->filled_n &&
+               (lf->asked[lf->next].source < f->first || lf->asked[lf->next].is_cut_short))
+            lf->next++;
         if (lf->next < lf->filled_n)
             f->ahead.at[kept++] = f->ahead.at[i];
         else
@@ -353,10 +406,12 @@ static int read_first_topic(struct fetcher *f)
     list_leaders(f, f->first, &leaders);
     for (size_t i = 0; i < leaders.n; i++) {
         const struct leader_fetch *kept = kept_response(f, leaders.at[i]);
+        /* Topics that are cut short are large, and the next one would probably be fetched twice too. */
+        bool reads_ahead = kept == NULL && (f->cut_short == 0 || f->cut_short != f->first);
         if (kept == NULL || kept->asked[kept->next].source != f->first)
-            send_fetch(f, leaders.at[i], kept == NULL ? f->n - f->first : 1, leaders.n);
+            send_fetch(f, leaders.at[i], reads_ahead ? f->n - f->first : 1, leaders.n);
     }
-    brokers_wait(f->requests.brokers);
+    if (!await_responses(f)) leaders.n = 0;
     int failed = CLI_DONE;
     for (size_t i = 0; i < leaders.n && failed == CLI_DONE && !is_spent(f); i++) {
         struct leader_fetch *lf = kept_response(f, leaders.at[i]);
@@ -365,6 +420,7 @@ static int read_first_topic(struct fetcher *f)
             match_results(f, r);
             ARRAY_APPEND(&f->ahead, r);
             lf = r->context;
+            mark_cut_short(f, lf);
         }
         failed = take_topic(f, lf);
     }
@@ -416,7 +472,7 @@ void fetcher_restart(struct fetcher *f)
     fetcher_close(f);
     f->requests.brokers = f->topics->brokers;
     f->sink.shows_aborted = f->budget != NULL;
-    f->first = 0;
+    f->first = f->cut_short = 0;
     f->progress_ms = loop_now_ms(&cli_of(f)->loop);
 }
 

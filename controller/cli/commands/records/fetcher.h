@@ -24,6 +24,9 @@ struct fetcher {
     struct record_sink sink;
     struct consume_budget *budget; /* as for consume_step, but its plan is not used; may be NULL */
     bool is_following; /* records come as they arrive, instead of one topic after the other */
+    /* If it is set, it is called with the sink's `arg` at least every second while responses are
+     * awaited, and may make other requests. False stops the round. */
+    bool (*on_wait)(void *arg);
     /* The topic of the record that the callback has. */
     size_t current;
     size_t first; /* the topic with which a Fetch begins */
@@ -32,8 +35,10 @@ struct fetcher {
     ARRAY_OF(struct leader_request *) ahead; /* responses with records of later topics */
     uint64_t advances;                       /* how often a response has moved a range */
     uint64_t lookups;                        /* of the leaders */
+    size_t cut_short; /* the last topic that was fetched ahead in vain; 0: none */
     bool needs_lookup;
     uint64_t progress_ms;
+    struct env_timer wait_timer;
 };
 
 /* Forgets what has been requested. Close it before freeing ranges, and restart it after setting
