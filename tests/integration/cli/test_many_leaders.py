@@ -6,6 +6,7 @@ import itertools
 import signal
 import subprocess
 import threading
+import time
 
 import pytest
 from cluster import TestCluster, eventually
@@ -223,6 +224,105 @@ def test_failed_produce_counts_a_batch_whose_response_was_lost(cluster, proxies)
     written = proxies.lines("consume", topic)
     assert done.returncode == 1 and f"{topic}-0: " in done.stderr
     assert 0 < len(written) < 100 and f"; {len(written)} records were written" in done.stderr
+
+
+def written_numbers(cluster, topic):
+    return sorted(int(value) for value in cluster.flotilla("consume", topic).split())
+
+
+@pytest.mark.parametrize(("setting", "bad_line"), [
+    ("cleanup.policy=compact", "keyless"),
+    ("max.message.bytes=1048588", "k:" + "x" * 2_000_000),
+    ("max.message.bytes=20000", "k:" + "x" * 30_000),
+], ids=["keyless", "oversized", "above-a-lowered-limit"])
+def test_produce_writes_exactly_the_lines_before_a_bad_one(cluster, setting, bad_line):
+    topic = next(NAMES)
+    cluster.flotilla("topic", "create", topic, "--partitions", 12, "--config", setting, "--wait")
+    lines = [f"k{n}:{n}" for n in range(1, 60_000)]
+    lines[30_000] = bad_line
+    done = cluster.run("produce", topic, "--key", ":", stdin="\n".join(lines))
+    assert done.returncode == 1 and f"line 30001: {topic}-" in done.stderr
+    assert "30000 records were written: all before line 30001, and no others" in done.stderr
+    assert written_numbers(cluster, topic) == list(range(1, 30_001))
+
+
+def test_produce_writes_the_lines_before_one_that_only_the_broker_rejects_and_counts_the_later_ones(cluster):
+    topic = next(NAMES)
+    cluster.flotilla("topic", "create", topic, "--partitions", 12, "--config", "message.timestamp.after.max.ms=60000",
+                     "--wait")
+    lines = [f'{{"key": "k{n}", "value": "{n}"}}' for n in range(1, 1000)]
+    lines[499] = '{"key": "k", "value": "500", "timestamp_ms": 9999999999999}'
+    done = cluster.run("produce", topic, "--input", "json", stdin="\n".join(lines))
+    numbers = written_numbers(cluster, topic)
+    assert done.returncode == 1 and f"line 500: {topic}-" in done.stderr
+    assert numbers[:499] == list(range(1, 500)) and numbers[499] > 500
+    assert (f"{len(numbers)} records were written: all before line 500, and {len(numbers) - 499} of lines 500 to "
+            f"{numbers[-1]};") in done.stderr
+
+
+def test_produce_that_times_out_counts_the_records_in_doubt(cluster, proxies):
+    topic = spread_topic(cluster)
+
+    def lose(*_):
+        raise OSError
+
+    proxies.edit("Produce", lose, (2,))
+    done = proxies.run("produce", topic, "--key", ":", "--timeout", "2s", stdin=keyed_lines(range(1, 101)))
+    lost = [int(value) for value in cluster.flotilla("consume", topic, "--partition", 1).split()]
+    assert done.returncode == 3 and written_numbers(cluster, topic) == list(range(1, 101))
+    assert f"{100 - len(lost)} records were written: all before line {lost[0]}," in done.stderr
+    assert f"; {len(lost)} more of lines {lost[0]} to 100 may have been written" in done.stderr
+
+
+def test_share_member_with_a_small_count_returns_to_an_idle_leader(cluster):
+    topic = queue(cluster)
+    write(cluster, topic, 0, range(500))
+    with running(cluster, cluster.bootstrap, "consume", topic, "--share", topic, "--follow", "--count", 400,
+                 stdout=subprocess.PIPE, bufsize=0) as process:
+        for n, line in enumerate(process.stdout):
+            if line == b"late\n":
+                return
+            if n == 100:
+                write(cluster, topic, 1, ["late"])
+            time.sleep(0.02)  # a slow worker
+    pytest.fail("the job of partition 1 was not printed")
+
+
+def test_idle_share_member_waits_longer_and_still_gets_each_leaders_job(cluster, proxies):
+    topic, waits = queue(cluster), []
+    proxies.edit("ShareFetch", lambda request, _: waits.append(request["max_wait_ms"]))
+    with running(cluster, proxies[1].bootstrap, "consume", topic, "--share", topic, "--follow",
+                 stdout=subprocess.PIPE, bufsize=0) as process:
+        eventually("long waits", lambda: waits[-3:] == [250] * 3, 30)
+        for partition in range(3):
+            write(cluster, topic, partition, [partition])
+            assert int(process.stdout.readline()) == partition
+
+
+def test_topic_whose_first_batch_is_large_is_printed_as_when_it_is_read_alone(cluster):
+    names = ["ahead-a", "ahead-b", "ahead-c"]
+    cluster.flotilla("topic", "create", *names, "--place", 1, "--place", 1, "--config", "max.message.bytes=4000000",
+                     "--wait")
+    for name, partition in itertools.product(names, range(2)):
+        padding = "x" * 2_000_000 if (name, partition) == ("ahead-b", 0) else ""
+        write(cluster, name, partition, [f"{name}{padding}"])
+    words = ["--format", "%t-%p\\n"]
+    singly = "".join(cluster.flotilla("consume", name, *words) for name in names)
+    assert cluster.flotilla("consume", *names, *words) == singly
+
+
+def test_group_member_sends_heartbeats_while_it_awaits_a_response(cluster, proxies):
+    topic = spread_topic(cluster)
+    for partition in range(3):
+        write(cluster, topic, partition, [partition])
+    proxies.withhold("Fetch", (1, 2, 3))
+    with running(cluster, proxies[1].bootstrap, "consume", topic, "--group", topic, stdout=subprocess.PIPE) as process:
+        eventually("the requests", lambda: proxies.counts()["Fetch"] == 3, PATIENCE_S)
+        proxies.forget()
+        eventually("heartbeats", lambda: proxies.counts()["ConsumerGroupHeartbeat"] >= 2, PATIENCE_S)
+        assert proxies.counts()["Fetch"] == 0
+        proxies.released.set()
+        assert process.communicate(timeout=PATIENCE_S)[0] == b"0\n1\n2\n"
 
 
 def test_many_topics_cost_no_more_requests_than_a_few(cluster, proxies):

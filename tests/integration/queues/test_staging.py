@@ -1,6 +1,7 @@
 """Delayed and half messages on real processes, with the flotilla command, kcat and librdkafka."""
 
 import json
+import re
 import subprocess
 import time
 import uuid
@@ -146,11 +147,10 @@ def test_only_committed_transactions_are_delivered(start_cluster):
 
 def test_produce_names_the_bad_record_and_the_cause(shared_cluster):
     later = create(shared_cluster, "strict", "--config", "flotilla.delay.max.ms=60000")
-    lines = '{"value": "fine"}\n{"value": "bad", "headers": [{"key": "flotilla-delay-ms", "value": "soon"}]}\n'
+    lines = '\n{"value": "bad", "headers": [{"key": "flotilla-delay-ms", "value": "soon"}]}\n'
 
-    assert "record 1 of the batch: The value of flotilla-delay-ms" in refusal(
-        shared_cluster, "produce", later, "--input", "json", stdin=lines
-    )
+    assert re.search(f"line 2: {later}-[0-9]+: The value of flotilla-delay-ms",
+                     refusal(shared_cluster, "produce", later, "--input", "json", stdin=lines))
     assert "flotilla.delay.max.ms" in refusal(shared_cluster, "produce", later, "--delay", "2m", stdin="x\n")
     assert "flotilla.check.topic" in refusal(shared_cluster, "produce", later, "--half", "shop", stdin="x\n")
     assert "not a staging topic" in refusal(shared_cluster, "produce", "strict", "--delay", "1s", stdin="x\n")
