@@ -68,7 +68,8 @@ def test_the_admin_client_reads_what_a_file_declares(start_cluster, monkeypatch)
 
 def test_an_export_of_kafka_rebuilds_all_but_what_its_comments_name(tmp_path, start_cluster, monkeypatch):
     def export():
-        return subprocess.check_output([cluster.binary("flotilla"), "export", "--bootstrap", kafka.bootstrap], text=True)
+        command = [cluster.binary("flotilla"), "export", "--bootstrap", kafka.bootstrap]
+        return subprocess.check_output(command, text=True)
 
     cluster = start_cluster(settings=[ACCEPTS_ACLS])
     with Source(tmp_path / "kafka", settings=AUTHORIZER) as kafka:

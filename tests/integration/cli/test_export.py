@@ -14,8 +14,8 @@ from servers.sqs_cluster import SqsCluster
 FAILED, USAGE = 1, 2
 MONEY = 'syntax = "proto3";\nmessage Money { int64 cents = 1; }\n'
 ORDER = 'syntax = "proto3";\nimport "money.proto";\nmessage Order { Money price = 1; }\n'
-AWKWARD = ["null", "~", "no", "010", "1e3", "<<", "a: b", "#x", " padded ", "- x", "{x}", "it's \"so\"", "*x", "é\u2028日本",
-           "line\nbreak", "tab\t", "$(x) `y`", "--set", "x" * 200]
+AWKWARD = ["null", "~", "no", "010", "1e3", "<<", "a: b", "#x", " padded ", "- x", "{x}", "it's \"so\"", "*x",
+           "é\u2028日本", "line\nbreak", "tab\t", "$(x) `y`", "--set", "x" * 200]
 SHOP = """\
 owns: [shop.*, shop-*]
 topics:
