@@ -310,7 +310,7 @@ flotilla_library(cli_records     DIR controller/cli/commands/records     LIBS cl
 flotilla_library(cli_transaction DIR controller/cli/commands/transaction LIBS cli_client)
 flotilla_library(cli_operations  DIR controller/cli/commands/operations  LIBS cli_client)
 flotilla_library(cli_topic       DIR controller/cli/commands/topic       LIBS cli_operations cli_records)
-flotilla_library(cli_cluster     DIR controller/cli/commands/cluster     LIBS cli_topic cli_security)
+flotilla_library(cli_cluster     DIR controller/cli/commands/cluster     LIBS cli_topic cli_security controller_notify)
 flotilla_library(cli_group       DIR controller/cli/commands/group       LIBS cli_topic)
 flotilla_library(cli_queues      DIR controller/cli/commands/queues      LIBS cli_group cli_records)
 flotilla_library(cli_mirror      DIR controller/cli/commands/mirror      LIBS cli_group cli_records cli_security controller_inventory)

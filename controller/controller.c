@@ -25,6 +25,7 @@
 #include "controller/api/handlers.h"
 #include "controller/api/history_collector.h"
 #include "controller/api/mirror_requests.h"
+#include "controller/api/notify_test.h"
 #include "controller/api/problem_metrics.h"
 #include "controller/api/registry_route.h"
 #include "controller/api/remote_agreement.h"
@@ -641,6 +642,7 @@ void controller_stop(struct controller *c, void (*on_stopped_cb)(void *arg), voi
     peer_access_stop(c);
     page_scrub_stop(c->page_scrub);
     alerter_stop(c->alerter);
+    notify_test_cancel_closer(c);
     registry_router_stop(c->registry_router);
     schema_registry_stop(c->registry);
     founder_close(c->founder, on_founder_closed, c);

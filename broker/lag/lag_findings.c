@@ -88,7 +88,10 @@ static const char *detail_text(const struct finding *f)
     struct problems *ps = f->ps;
     const char *text = "";
     if (f->wait->cause == WAIT_TRANSACTION)
-        text = problems_text(ps, " (producer %" PRId64 ")", f->wait->producer_id);
+        text =
+            problems_text(ps,
+                          " (producer %" PRId64 "; flotilla transaction list --open has its name)",
+                          f->wait->producer_id);
     else if (f->wait->cause == WAIT_NO_PROGRESS && f->partition->owner != NULL)
         text = problems_text(ps, " by %s", member_text(ps, f->partition->owner->name));
     if (f->wait->position != WAIT_POSITION_COMMIT)

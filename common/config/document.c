@@ -134,8 +134,7 @@ static bool enter_key(struct walk *w)
 
 static bool walk_value(struct walk *w)
 {
-    if (w->event.type != YAML_SCALAR_EVENT)
-        return shape_fault(w, "expected a single value; an IPv6 address needs quotes");
+    if (w->event.type != YAML_SCALAR_EVENT) return shape_fault(w, CONFIG_NO_SINGLE_VALUE);
     struct config_scalar s = scalar_of(&w->event);
     if (is_nothing(&s) && s.text.n > 0)
         return fault(w, "has no value, because YAML reads ~ and null as nothing; put it in quotes");

@@ -29,6 +29,8 @@ struct config_scalar {
     struct config_mark mark;
 };
 
+#define CONFIG_NO_SINGLE_VALUE "expected a single value; an IPv6 address needs quotes"
+
 /* Answers of false (or REFUSED) end the walk; the reader has filled its err. */
 struct config_reader {
     /* A key, each once: what has to follow. */

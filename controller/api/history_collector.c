@@ -16,6 +16,7 @@
 #include "common/history/history_traffic.h"
 #include "common/rpc/call.h"
 #include "controller/api/history_problems.h"
+#include "controller/notify/alerter.h"
 #include "proto/gen/api.h"
 
 enum {
@@ -34,6 +35,7 @@ struct peer {
     bool is_wanted, is_calling, keeps_copy;
     bool has_skipped; /* `sent` has passed entries that were not sent */
     struct call call;
+    struct err notify_failure; /* as of its last response */
 };
 
 struct pending_sample {
@@ -158,6 +160,7 @@ static void use_response(struct peer *p, const struct exchange_history_response 
     p->sent = r->incarnation == p->incarnation ? p->sending : 0;
     p->incarnation = r->incarnation;
     p->received = r->cursor;
+    slice_to_text(r->notify_failure, p->notify_failure.text, sizeof p->notify_failure.text);
     bool lacks_entries = p->sent < history_set_end(history_entries(history));
     history_merge(history, r->entries);
     if (r->traffic != NULL) add_report(&p->collector->pending, r->traffic);
@@ -183,6 +186,7 @@ void serve_exchange_history(struct request *take_r)
     struct exchange_history_response r;
     struct buf *frames = history_exchange(controller_of(take_r)->history,
                                           REQUEST_DECODED(take_r, exchange_history), &r);
+    r.notify_failure = slice_of_text(alerter_failure(controller_of(take_r)->alerter));
     REQUEST_RESPOND(take_r, exchange_history, &r);
     buf_unref(frames);
 }
@@ -260,6 +264,7 @@ void history_collector_follow(struct history_collector *h)
 {
     env_timer_stop(h->controller->env, &h->round);
     finish_sample(h);
+    for (size_t i = 0; i < h->peers.n; i++) h->peers.at[i]->notify_failure.text[0] = '\0';
     history_problems_free(h->problems);
     h->problems = NULL;
 }
@@ -268,6 +273,16 @@ void history_collector_date(const struct history_collector *h, struct cluster_st
 {
     history_problems_date(h->problems, "problem", &s->problems);
     history_problems_date(h->problems, "finding", &s->findings);
+}
+
+const char *history_collector_notify_failure(const struct history_collector *h, int32_t node_id)
+{
+    for (size_t i = 0; i < h->peers.n; i++) {
+        const struct peer *p = h->peers.at[i];
+        if (p->process.role == PROCESS_CONTROLLER && p->process.node_id == node_id)
+            return p->notify_failure.text;
+    }
+    return "";
 }
 
 void history_collector_free(struct history_collector *h)

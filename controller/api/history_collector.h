@@ -11,9 +11,11 @@
 struct history_collector *history_collector_new(struct controller *c);
 void history_collector_lead(struct history_collector *h);
 void history_collector_follow(struct history_collector *h);
-/* After the mesh has closed. */
+/* Why that follower cannot use its notify.file, or "". It is valid until the loop's next turn. */
+const char *history_collector_notify_failure(const struct history_collector *h, int32_t node_id);
 /* Says of each problem and finding when it began, and whether it is due. */
 void history_collector_date(const struct history_collector *h, struct cluster_status_response *s);
+/* After the mesh has closed. */
 void history_collector_free(struct history_collector *h);
 
 void serve_exchange_history(struct request *take_r);

@@ -2,6 +2,7 @@
 
 #include "common/config/option.h"
 #include "controller/api/default_replication.h"
+#include "controller/api/history_collector.h"
 #include "controller/notify/alerter.h"
 #include "controller/reconcile/broker_file.h"
 #include "controller/reconcile/file_agreement.h"
@@ -62,6 +63,8 @@ bool status_add_files(struct controller *c, struct arena *arena,
     int32_t in_force = default_replication_in_force(c);
     for (uint32_t i = 0; i < out->controllers.n; i++) {
         struct cluster_status_controller *row = &out->controllers.at[i];
+        row->notify_failure =
+            slice_of_text(history_collector_notify_failure(c->history_collector, row->node_id));
         int32_t stated = default_replication_stated(c, row->node_id);
         if (stated == 0 || stated == in_force) continue;
         row->overruled_replication = stated;

@@ -57,6 +57,7 @@ struct controller {
     struct history *history;
     struct history_collector *history_collector;
     struct alerter *alerter;
+    struct notify_test *notify_closer; /* NULL unless a test alert may be open */
     struct problem_metrics *problem_metrics;
     struct access *access;         /* the reference that the service borrows */
     uint64_t access_version;       /* when the service was last told of it */

@@ -32,12 +32,15 @@ static const char *const key_names[] = { "name",   "heartbeat", "receivers", "pr
                                          "format", "url",       "secret",    "urgency", "except",
                                          "header", "open",      "close" };
 
+enum location { FOR_THIS_MACHINE, FOR_ANOTHER_MACHINE };
+
 struct parser {
     struct config_reader reader;
     struct env *env;
     const char *path;
     struct err *err;
     struct notify_file *file;
+    enum location location;
     struct text settings; /* what the digest covers */
     struct config_mark receiver_marks[NOTIFY_RECEIVERS_MAX];
     /* Of the current key. Top-level keys set the heartbeat's fields, which the others inherit. */
@@ -95,14 +98,20 @@ static enum config_shape on_key(struct config_reader *r, const char *path, struc
     struct slice rest = slice_of_text(path);
     p->mark = mark;
     p->receiver = &p->file->heartbeat;
+    p->file->states_receivers |= strncmp(path, "receivers", strlen("receivers")) == 0;
     if (!slice_take_prefix(&rest, "receivers.")) {
         if (!find_key(p, path, KEY_NAME, KEY_CA)) return CONFIG_SHAPE_REFUSED;
         return p->key == KEY_RECEIVERS ? CONFIG_SHAPE_SECTION : CONFIG_SHAPE_VALUE;
     }
     struct slice name = slice_take(&rest, strcspn((const char *)rest.at, "."));
+    size_t known_n = p->file->receivers_n;
     if (!find_receiver(p, name)) return CONFIG_SHAPE_REFUSED;
     if (rest.n == 0) return CONFIG_SHAPE_SECTION;
-    if (!find_key(p, (const char *)rest.at + 1, KEY_PROXY, KEY_CLOSE)) return CONFIG_SHAPE_REFUSED;
+    if (!find_key(p, (const char *)rest.at + 1, KEY_PROXY, KEY_CLOSE)) {
+        if (p->file->receivers_n > known_n) /* the dot is in the key itself */
+            (void)FAIL(p, "a receiver's name cannot contain a dot, or the key after it is unknown");
+        return CONFIG_SHAPE_REFUSED;
+    }
     return p->key == KEY_EXCEPT ? CONFIG_SHAPE_LIST : CONFIG_SHAPE_VALUE;
 }
 
@@ -122,6 +131,7 @@ static bool set_format(struct parser *p, const char *name)
 
 static bool set_cas(struct parser *p, const char *path)
 {
+    if (p->location == FOR_ANOTHER_MACHINE) return true;
     struct small_file pem;
     enum status s = small_file_read(p->env, path, SMALL_FILE_PUBLIC, &pem, NULL);
     if (s != STATUS_OK)
@@ -144,6 +154,19 @@ static bool set_name(struct parser *p, struct slice name)
     return true;
 }
 
+static bool set_url(struct parser *p, const char *url)
+{
+    /* An empty path before a query means "/" (RFC 3986). */
+    const char *host = strstr(url, "://");
+    const char *rest = host != NULL ? strpbrk(host + strlen("://"), "/?") : NULL;
+    if (rest != NULL && *rest == '?')
+        url = arena_printf(&p->file->arena, "%.*s/%s", (int)(rest - url), url, rest);
+    p->receiver->url = url;
+    return config_url_parse(slice_of_text(url), &(struct config_url){ 0 }) ||
+           FAIL(p, "`%s` must be http[s]://HOST[:PORT][/PATH], without spaces or a login",
+                key_names[p->key]);
+}
+
 static bool on_scalar(struct config_reader *reader, const struct config_scalar *s)
 {
     struct parser *p = CONTAINER_OF(reader, struct parser, reader);
@@ -154,14 +177,14 @@ static bool on_scalar(struct config_reader *reader, const struct config_scalar *
     text_add(&p->settings, "%s\n", text);
     if (value.n == 0 || (p->key < KEY_OPEN && !utf8_is_printable(value)))
         return FAIL(p, "`%s` must be one line of text, and not empty", key_names[p->key]);
+    if (p->key < KEY_HEADER && strstr(text, "${") != NULL)
+        return FAIL(p,
+                    "`%s` takes no ${placeholder} or environment variable; write the value itself",
+                    key_names[p->key]);
     switch (p->key) {
     case KEY_NAME: return set_name(p, value);
     case KEY_HEARTBEAT:
-    case KEY_URL:
-        r->url = text;
-        return config_url_parse(value, &(struct config_url){ 0 }) ||
-               FAIL(p, "`%s` must be http[s]://HOST[:PORT][/PATH], without spaces or a login",
-                    key_names[p->key]);
+    case KEY_URL: return set_url(p, text);
     case KEY_PROXY:
         r->proxy = text;
         return config_url_is_proxy(text) || FAIL(p, "`proxy` must be " CONFIG_PROXY_FORM);
@@ -198,6 +221,8 @@ static void on_fault(struct config_reader *r, const char *path, struct config_ma
 {
     struct parser *p = CONTAINER_OF(r, struct parser, reader);
     p->mark = mark;
+    if (p->key >= KEY_OPEN && strcmp(what, CONFIG_NO_SINGLE_VALUE) == 0)
+        what = "`open` and `close` are JSON in quotes, as in '{\"text\": \"${title}\"}'";
     (void)FAIL(p, "%s", what);
 }
 
@@ -224,7 +249,8 @@ static bool complete_receiver(struct parser *p, struct receiver *r)
     return true;
 }
 
-struct notify_file *notify_file_read(struct env *env, const char *path, struct err *err)
+static struct notify_file *parse(struct env *env, const char *path, enum location location,
+                                 struct err *err)
 {
     struct small_file content;
     if (small_file_read(env, path, SMALL_FILE_SECRET, &content, err) != STATUS_OK) return NULL;
@@ -232,7 +258,12 @@ struct notify_file *notify_file_read(struct env *env, const char *path, struct e
     ASSERT(f != NULL);
     arena_init(&f->arena, SIZE_MAX);
     f->heartbeat = (struct receiver){ .name = NOTIFY_HEARTBEAT, .proxy = "", .cas = "" };
-    struct parser p = { { on_key, on_scalar, on_list_end, on_fault }, env, path, err, .file = f };
+    struct parser p = { { on_key, on_scalar, on_list_end, on_fault },
+                        env,
+                        path,
+                        err,
+                        .file = f,
+                        .location = location };
     bool is_valid = config_document_walk(slice_of(content.text, content.size_bytes), &p.reader);
     for (size_t i = 0; is_valid && i < f->receivers_n; i++) {
         p.mark = p.receiver_marks[i];
@@ -244,6 +275,19 @@ struct notify_file *notify_file_read(struct env *env, const char *path, struct e
     if (is_valid) return f;
     notify_file_free(f);
     return NULL;
+}
+
+struct notify_file *notify_file_read(struct env *env, const char *path, struct err *err)
+{
+    return parse(env, path, FOR_THIS_MACHINE, err);
+}
+
+bool notify_file_check(struct env *env, const char *path, struct err *err)
+{
+    struct notify_file *f = parse(env, path, FOR_ANOTHER_MACHINE, err);
+    bool is_valid = f != NULL;
+    notify_file_free(f);
+    return is_valid;
 }
 
 void notify_file_free(struct notify_file *f)
@@ -270,10 +314,22 @@ static void work(struct env_job *job)
     j->file = notify_file_read(j->env, j->path, &j->err);
 }
 
+static void keep_receivers(struct notify_job *j)
+{
+    if (j->file->states_receivers || !j->load->had_receivers) {
+        j->load->had_receivers = j->file->receivers_n > 0;
+        return;
+    }
+    err_set(&j->err, "%s: " NOTIFY_NO_RECEIVER, j->path);
+    notify_file_free(j->file);
+    j->file = NULL;
+}
+
 static void done(struct env_job *job)
 {
     struct notify_job *j = CONTAINER_OF(job, struct notify_job, job);
     if (j->load != NULL) {
+        if (j->file != NULL) keep_receivers(j);
         j->load->job = NULL;
         j->load->cb(j->load, j->file, j->err.text);
     } else {

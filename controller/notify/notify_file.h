@@ -20,19 +20,26 @@ struct notify_file {
     struct receiver heartbeat; /* has only a name, a URL, a proxy and CAs; NULL as the URL: none */
     struct receiver receivers[NOTIFY_RECEIVERS_MAX];
     size_t receivers_n;
+    bool states_receivers;        /* it has that key, perhaps as `receivers: {}` */
     uint8_t digest[SHA256_BYTES]; /* of the settings and the CAs */
 };
 
 /* Blocks; any thread. Returns NULL on failure. */
 struct notify_file *notify_file_read(struct env *env, const char *path, struct err *err);
+/* For a file that is meant for another machine, whose `ca` is therefore not read. */
+bool notify_file_check(struct env *env, const char *path, struct err *err);
 /* Accepts NULL. */
 void notify_file_free(struct notify_file *f);
 
-/* The same read in a job. */
+#define NOTIFY_NO_RECEIVER "it names no receiver; if that is intended, write `receivers: {}`"
+
+/* The same read in a job. Once a load has found receivers, repeating it fails for a file that does
+ * not state any, because that is what a failed or unfinished write leaves. */
 struct notify_load {
     /* Runs once unless the load is canceled. Without a file, `error` says why. */
     void (*cb)(struct notify_load *load, struct notify_file *take_file, const char *error);
     struct notify_job *job; /* NULL unless it is running */
+    bool had_receivers;     /* private */
 };
 
 void notify_load_start(struct notify_load *load, struct env *env, const char *path);

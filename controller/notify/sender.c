@@ -10,6 +10,7 @@ static void on_result(struct http_call *call, const struct http_call_result *res
 {
     struct sender *s = CONTAINER_OF(call, struct sender, call);
     s->is_delivered = result->status / 100 == 2;
+    s->is_rate_limited = result->status == 429;
     if (result->status != 0)
         snprintf(s->outcome, sizeof s->outcome, "HTTP %d", (int)result->status);
     else

@@ -10,7 +10,7 @@ struct sender {
     /* Runs once unless the request is canceled, and never from inside sender_start. */
     void (*cb)(struct sender *s);
     /* Of the last request. */
-    bool is_delivered;
+    bool is_delivered, is_rate_limited;
     char outcome[96];
     /* private */
     struct http_call call;

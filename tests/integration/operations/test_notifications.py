@@ -2,6 +2,7 @@
 
 import json
 import re
+import signal
 import subprocess
 import tarfile
 
@@ -80,6 +81,23 @@ def test_every_service_accepts_the_test_alert_and_its_end(cluster, mocks):
     assert {'{"a":["open 5",5,"",1]}', '{"a":["closed 3",3,"",1]}'} <= set(mocks.texts("custom"))
     authorizations = [mocks.authorizations[name] for name in ("custom", "webhook", "slack", "heartbeat")]
     assert authorizations == [f"Key {SECRET}", f"Bearer {SECRET}", "", ""]
+
+
+@pytest.mark.ci
+def test_the_controller_closes_the_alert_of_an_interrupted_test(cluster, mocks):
+    write(cluster, all_services(mocks))
+    command = [build_bin() / "flotilla", "notify", "test", "-c", cluster.controller_addresses]
+    with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as interrupted:
+        assert interrupted.stderr.readline() == "the test alert is open\n"
+        interrupted.send_signal(signal.SIGKILL)
+    eventually("the alert is closed", lambda: mocks.texts("pagerduty", "test_of_controller_1 has ended"), 120)
+
+
+def test_a_rate_limit_and_a_query_without_a_path_do_not_fail_the_test(cluster, mocks):
+    mocks.errors = {"slack": [429]}
+    write(cluster, all_services(mocks, f"  query: {{format: slack, url: 'http://{HOST}:{mocks.server_port}?a=b'}}\n"))
+    assert notify_test(cluster).returncode == 0
+    assert len(mocks.texts("slack", "test_of_controller_1")) == len(mocks.texts("?a=b", "test_of_controller_1")) == 2
 
 
 def test_errors_are_reported_without_a_url_a_key_or_a_response(cluster, mocks, tmp_path):
@@ -170,6 +188,10 @@ def test_a_file_works_however_it_was_saved(cluster, mocks, save):
     ('{format: slack, url: URL, header: "A: KEY\\nB: c"}', "must be one line"),
     ("{format: slack, url: URL, open: '{KEY}'}", "invalid JSON in `open`"),
     ("""{format: slack, url: URL, close: '["${KEY}"]'}""", "unknown ${placeholder}"),
+    ("{format: slack, url: URL, open: {text: KEY}}", "are JSON in quotes"),
+    ("{format: slack, url: 'URL/${secret}', secret: KEY}", "`url` takes no ${placeholder}"),
+    ("{format: ntfy, url: URL, secret: '${TOPIC}'}", "`secret` takes no ${placeholder} or environment variable"),
+    ("{}\n  ops.eu: {}", "a receiver's name cannot contain a dot"),
     ("{format: slack, url: URL, proxy: KEY}", "`proxy` must be"),
     ("{format: slack, url: URL, ca: KEY}", "cannot read the file that `ca` names"),
     ("{}\n" + "".join(f"  r{i}: {{}}\n" for i in range(8)), "at most 8 receivers"),
@@ -194,7 +216,11 @@ def test_cluster_init_gives_the_file_to_the_controllers_only(tmp_path):
     init = [build_bin() / "flotilla", "cluster", "init", tmp_path, *hosts, "--allow", "192.0.2.0/24"]
     assert "notify.yaml" in subprocess.run(init, capture_output=True, text=True, check=True).stdout
     (tmp_path / "notify.yaml").touch(0o600)
-    for content in ("name: first\n", "name: second\n"):
+    (tmp_path / "notify.yaml").write_text("receivers: {chat: {format: slak}}")
+    done = subprocess.run([*init, "--update"], capture_output=True, text=True, check=False)
+    assert done.returncode == 1 and "`format` must be one of" in done.stderr
+    assert not list(tmp_path.glob("*/notify.yaml"))
+    for content in ("name: first\n", "ca: /only/on/the/controllers.pem\n"):
         (tmp_path / "notify.yaml").write_text(content)
         subprocess.run([*init, "--update"], check=True)
         copies = sorted(tmp_path.glob("*/notify.yaml"))

@@ -496,11 +496,71 @@ TEST(an_invalid_change_keeps_the_old_receivers_and_a_new_address_gets_the_open_a
     end_scene();
 }
 
+TEST(a_file_that_loses_its_receivers_is_invalid_unless_it_says_so)
+{
+    static const char *const truncated[] = { "", "heartbeat: https://heartbeat.test/\n" };
+    begin_scene(1, 1);
+    for (size_t i = 0; i < 2; i++) {
+        put_file(CONTROLLER(1), truncated[i]);
+        flotilla_run(f, NOTICE_MS);
+        assert_true(mentions("cluster status", "it names no receiver"));
+        assert_int_not_equal(operator_runs(&op, "notify test"), 0);
+    }
+    fill_disk(BROKER(1));
+    WITHIN("Reach", MINUTE + NOTICE_MS, PAGER->alerts[PROBLEM_BROKER_DISK_FULL].is_open);
+    put_file(CONTROLLER(1), "receivers: {}\n");
+    flotilla_run(f, NOTICE_MS);
+    assert_false(operator_sees(&op, PROBLEM_NOTIFICATIONS_FAILING));
+    end_scene();
+}
+
+TEST(a_controller_that_never_had_receivers_needs_none)
+{
+    begin_scene(1, 1);
+    flotilla_stop(f, CONTROLLER(1));
+    flotilla_start(f, CONTROLLER(1));
+    put_file(CONTROLLER(1), "name: production\n"); /* before its first read */
+    flotilla_run(f, NOTICE_MS);
+    assert_int_not_equal(operator_runs(&op, "notify test"), 0);
+    INVARIANT("the error", strstr(op.error, "names no receiver") != NULL);
+    assert_false(operator_sees(&op, PROBLEM_NOTIFICATIONS_FAILING));
+    end_scene();
+}
+
+TEST(the_unusable_file_of_a_follower_is_reported_before_it_leads)
+{
+    begin_scene(1, NODES);
+    int follower = flotilla_leader(f) % NODES + 1;
+    put_file(CONTROLLER(follower), "recievers: {}\n");
+    flotilla_run(f, NOTICE_MS);
+    assert_true(mentions("cluster status",
+                         arena_printf(&arena, "if controller %d leads, its notify.file is unusable",
+                                      follower)));
+    WITHIN("Reach", 6 * MINUTE, CHAT->alerts[PROBLEM_NOTIFICATIONS_FAILING].is_open);
+    put_file(CONTROLLER(follower), SIM_NOTIFY_FILE);
+    flotilla_run(f, NOTICE_MS);
+    assert_false(operator_sees(&op, PROBLEM_NOTIFICATIONS_FAILING));
+    end_scene();
+}
+
+TEST(the_status_without_a_quorum_names_its_problem)
+{
+    begin_scene(1, NODES);
+    for (int n = 1; n < NODES; n++) flotilla_stop(f, CONTROLLER(n));
+    flotilla_run(f, NOTICE_MS);
+    assert_int_not_equal(operator_runs(&op, "cluster status"), 0);
+    assert_non_null(strstr(op.output, "controllers_unavailable"));
+    for (int n = 1; n < NODES; n++) flotilla_start(f, CONTROLLER(n));
+    flotilla_settle(f, PATIENCE_MS);
+    end_scene();
+}
+
 TEST(the_test_command_uses_every_controller_and_fails_for_each_fault)
 {
     begin_scene(1, NODES);
     const struct sim_alert *paged = &PAGER->alerts[PROBLEM_CODES];
     assert_int_equal(operator_runs(&op, "notify test"), 0);
+    flotilla_run(f, MINUTE); /* no controller closes it again */
     assert_true(paged->opens == NODES && paged->closes == NODES);
     for (CHAT->fault = SIM_RECEIVER_REJECTS; CHAT->fault < SIM_RECEIVER_FAULTS; CHAT->fault++) {
         assert_int_not_equal(operator_runs(&op, "notify test"), 0);

@@ -58,6 +58,7 @@ static void ignore_failure(void *arg, const char *text)
 int run_notify_test(struct cli *cli, const struct args *args)
 {
     struct test t = { .rows = json_array(), .differing_id = -1 };
+    t.request.hold_ms = (uint32_t)args_number(args, "hold", DEFAULT_HOLD_MS);
     struct nodes_question question = { .exchange = &test_notifications,
                                        .request = &t.request,
                                        .outcome_of = outcome_of,
@@ -70,7 +71,7 @@ int run_notify_test(struct cli *cli, const struct args *args)
         return failed;
     }
     cli_progress(cli, "the test alert is open");
-    loop_sleep(&cli->loop, (uint64_t)args_number(args, "hold", DEFAULT_HOLD_MS));
+    loop_sleep(&cli->loop, t.request.hold_ms);
     cli_progress(cli, NULL);
     t.request.closes = true;
     if (failed != CLI_DONE) question.on_failure = ignore_failure;
