@@ -138,6 +138,28 @@ void activity_add_group(struct activity *a, struct recent_ref client, struct sli
     g->group = name;
 }
 
+bool activity_is_connected_client(struct recent_ref client)
+{
+    const struct activity_client *c = recent_ref_get(client);
+    return c != NULL && !c->is_http;
+}
+
+void activity_add_metadata(struct recent_ref client, struct activity_metadata m, uint64_t now_ms)
+{
+    struct activity_client *c = recent_ref_get(client);
+    if (c == NULL) return;
+    if (m.may_create_topics)
+        c->matches_patterns_until_ms = 0;
+    else if (m.wants_all_topics)
+        c->matches_patterns_until_ms = now_ms + ACTIVITY_PATTERN_MS;
+}
+
+bool activity_matches_patterns(struct recent_ref client, uint64_t now_ms)
+{
+    const struct activity_client *c = recent_ref_get(client);
+    return c != NULL && now_ms < c->matches_patterns_until_ms;
+}
+
 void activity_begin_errors(struct activity *a)
 {
     a->failed_responses++;
@@ -155,6 +177,9 @@ const struct activity_error *activity_add_error(struct activity *a, struct recen
     if (row->last_response == a->failed_responses) return NULL;
     uint64_t gap_ms = e->is_handshake ? ACTIVITY_HANDSHAKE_GAP_MS : ACTIVITY_ERROR_GAP_MS;
     if (row->count == 0 || now_ms > row->series_last_ms + gap_ms) row->series_first_ms = now_ms;
+    if (!e->is_handshake) gap_ms = ACTIVITY_RESTART_GAP_MS;
+    if (row->count == 0 || now_ms > row->series_last_ms + gap_ms)
+        row->slow_series_first_ms = now_ms;
     row->series_last_ms = now_ms;
     row->last_response = a->failed_responses;
     row->client = client;
@@ -171,6 +196,12 @@ const struct activity_error *activity_add_error(struct activity *a, struct recen
     }
     ASSERT(a->requests.rejections <= a->requests.errors && row->count <= a->failed_responses);
     return row;
+}
+
+bool activity_error_is_lasting(const struct activity_error *e)
+{
+    return e->series_last_ms >= e->series_first_ms + ACTIVITY_LASTING_MS ||
+           e->series_last_ms >= e->slow_series_first_ms + ACTIVITY_SLOWLY_LASTING_MS;
 }
 
 void activity_add_write(struct activity *a, uint64_t duration_us)

@@ -35,6 +35,12 @@ enum {
     ACTIVITY_LASTING_MS = 3 * 60000,
     ACTIVITY_ERROR_GAP_MS = 60000,
     ACTIVITY_HANDSHAKE_GAP_MS = 14000,
+    /* Many errors are fatal to an application, and Kubernetes waits up to five minutes before it
+     * restarts it. Such a slow series must last longer, so that two deployments do not make one. */
+    ACTIVITY_RESTART_GAP_MS = 6 * 60000,
+    ACTIVITY_SLOWLY_LASTING_MS = 10 * 60000,
+    /* A client sends each of its periodic Metadata requests to any one broker. */
+    ACTIVITY_PATTERN_MS = 3600 * 1000,
 };
 
 enum activity_direction { ACTIVITY_WRITE, ACTIVITY_READ, ACTIVITY_DIRECTIONS };
@@ -58,6 +64,7 @@ struct activity_client {
     struct rate_meter polls; /* queries that neither waited nor returned records */
     const char *poll_api;    /* of the latest one */
     struct activity_load load;
+    uint64_t matches_patterns_until_ms; /* see activity_add_metadata */
 };
 
 /* One client's use of one topic. */
@@ -109,7 +116,7 @@ struct activity_error {
     char message[ACTIVITY_MESSAGE_MAX + 1];      /* the latest */
     bool is_rejection;
     uint64_t count, last_response;
-    uint64_t series_first_ms, series_last_ms;
+    uint64_t series_first_ms, slow_series_first_ms, series_last_ms;
 };
 
 struct activity {
@@ -143,11 +150,22 @@ void activity_add_transfer(struct activity *a, struct activity_client *c,
                            const struct activity_transfer *t, uint64_t now_ms);
 void activity_add_group(struct activity *a, struct recent_ref client, struct slice group,
                         uint64_t now_ms);
+/* False for a node, for a client of the HTTP API, and for a client that has been forgotten. */
+bool activity_is_connected_client(struct recent_ref client);
+/* A librdkafka consumer with a pattern lists all topics, and never lets a request create one. It
+ * also goes on asking for each topic that once matched, long after that has been deleted. */
+struct activity_metadata {
+    bool wants_all_topics, may_create_topics;
+};
+void activity_add_metadata(struct recent_ref client, struct activity_metadata m, uint64_t now_ms);
+bool activity_matches_patterns(struct recent_ref client, uint64_t now_ms);
 /* Precedes the errors of each response that has any. */
 void activity_begin_errors(struct activity *a);
 /* Returns NULL if this response has had the same error already, as for another partition. */
 const struct activity_error *activity_add_error(struct activity *a, struct recent_ref client,
                                                 const struct client_error *e, uint64_t now_ms);
+/* As of its latest response. */
+bool activity_error_is_lasting(const struct activity_error *e);
 void activity_add_write(struct activity *a, uint64_t duration_us);
 struct history_traffic activity_take_requests(struct activity *a);
 /* Written and read together. */

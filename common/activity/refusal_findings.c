@@ -17,7 +17,8 @@ static const char *copy(struct problems *ps, const char *text)
     return problems_copy(ps, slice_of_text(text));
 }
 
-/* The object leaves out the client id and the reason, so that all brokers agree on it. */
+/* The object leaves out the client id and the reason, so that all brokers agree on it. Only the
+ * reason tells apart the clients of one address that fail their handshakes. */
 static bool add(struct problems *ps, const struct refusal *r, const char *what, const char *why)
 {
     bool precedes_login =
@@ -31,6 +32,8 @@ static bool add(struct problems *ps, const struct refusal *r, const char *what, 
                                     .client_id = r->kind == REFUSAL_THROTTLED ? r->name : "",
                                     .software = "" };
     const char *object = problems_text(ps, "%s %s", finding_client(ps, &id), what);
+    if (r->kind == REFUSAL_REJECTED && r->rejection.is_handshake)
+        object = problems_text(ps, "%s %s", object, why);
     id.client_id = r->client_id;
     enum problem_code code =
         r->kind == REFUSAL_THROTTLED ? FINDING_CLIENT_THROTTLED : FINDING_CLIENT_REFUSED;
@@ -119,6 +122,7 @@ static void explain_denial(const struct refusals *all, const struct refusal *r, 
     if (type == ACL_RESOURCE_TOPIC && !action->is_any_resource)
         problems_set_topic(ps, copy(ps, r->name));
     if (type == ACL_RESOURCE_GROUP) problems_set_group(ps, copy(ps, r->name));
+    ps->list->at[ps->list->n - 1].is_name_from_client = action->is_name_from_client;
     if (now.verdict != AUTHORIZER_DENIED) return;
     if (now.rule != NULL && !now.is_presumed)
         suggest_deletion(ps, now.rule);

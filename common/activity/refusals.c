@@ -3,17 +3,14 @@
 #include <stdio.h>
 
 #include "common/base/java_hash.h"
+#include "common/base/order.h"
 #include "common/config/internal_topic.h"
 
 enum {
     ONGOING_COUNT = 3,
     ONGOING_MS = 10000,
-    /* The longest pauses within a series. A denial is fatal to many applications, and Kubernetes
-     * waits up to five minutes before it restarts them. */
-    DENIAL_GAP_MS = 6 * 60000,
-    LOGIN_GAP_MS = 60000,
-    REJECTION_GAP_MS = 60000,
-    THROTTLE_GAP_MS = 5000,
+    THROTTLE_GAP_MS = 5000, /* the longest pause within a series */
+    SILENT_PAUSES = 3,      /* a client has recovered after so many of its longest pauses */
 };
 
 void refusals_init(struct refusals *all, const struct authorizer *authorizer)
@@ -29,7 +26,7 @@ void refusals_close(struct refusals *all)
 
 struct cause {
     enum refusal_kind kind;
-    uint32_t numbers[2];
+    uint32_t numbers[3];
     struct slice name;
     uint64_t gap_ms;
 };
@@ -53,6 +50,10 @@ static struct refusal *count(struct refusals *all, const struct authorizer_clien
     slice_to_text(client->client_id, r->client_id, sizeof r->client_id);
     slice_to_text(cause.name, r->name, sizeof r->name);
     if (now_ms >= r->series.until_ms) r->series = (struct refusal_series){ .first_ms = now_ms };
+    if (r->series.count > 0)
+        r->series.longest_pause_ms =
+            max_u64(r->series.longest_pause_ms, now_ms - r->series.last_ms);
+    r->series.last_ms = now_ms;
     r->series.until_ms = now_ms + cause.gap_ms;
     r->series.count++;
     r->count++;
@@ -75,9 +76,10 @@ void refusals_add_denial(struct refusals *all, const struct authorizer_client *c
 {
     if (is_probe(client, action)) return;
     struct cause cause = { REFUSAL_DENIED,
-                           { (uint8_t)action->resource_type, (uint8_t)action->operation },
+                           { (uint8_t)action->resource_type, (uint8_t)action->operation,
+                             action->is_name_from_client },
                            action->is_any_resource ? SLICE_NULL : action->resource_name,
-                           DENIAL_GAP_MS };
+                           ACTIVITY_RESTART_GAP_MS };
     struct refusal *r = count(all, client, cause, now_ms);
     /* A client that asks for the group "*" must not get the operator to grant it every group. */
     r->is_exact = cause.name.n > 0 && slice_equal_text(cause.name, r->name) &&
@@ -91,7 +93,8 @@ void refusals_add_denial(struct refusals *all, const struct authorizer_client *c
 void refusals_add_login(struct refusals *all, const struct authorizer_client *client,
                         const char *mechanism, const char *reason, uint64_t now_ms)
 {
-    struct cause cause = { REFUSAL_LOGIN_FAILED, .name = slice_of_text(mechanism), LOGIN_GAP_MS };
+    struct cause cause = { REFUSAL_LOGIN_FAILED, .name = slice_of_text(mechanism),
+                           ACTIVITY_RESTART_GAP_MS };
     struct refusal *r = count(all, client, cause, now_ms);
     slice_to_text(slice_of_text(reason), r->login_reason, sizeof r->login_reason);
 }
@@ -120,12 +123,13 @@ void refusals_add_rejection(struct refusals *all, const struct authorizer_client
     struct cause cause = { REFUSAL_REJECTED,
                            { java_hash(slice_of_text(e->cause)) + type, java_hash(e->subject) },
                            e->group.n > 0 ? e->group : e->topic,
-                           REJECTION_GAP_MS };
+                           ACTIVITY_RESTART_GAP_MS };
     struct refusal *r = count(all, client, cause, now_ms);
     r->rejection.resource_type = type;
     slice_to_text(slice_of_text(e->cause), r->rejection.cause, sizeof r->rejection.cause);
     r->rejection.advice = e->advice;
     r->rejection.precedes_login = e->precedes_login;
+    r->rejection.is_handshake = e->is_handshake;
     /* Other messages may name a second resource, which the reader may not be allowed to describe. */
     bool shows_message = e->precedes_login || (e->group.n == 0 && e->topic.n > 0);
     slice_to_text(shows_message ? e->message : SLICE_NULL, r->rejection.reason,
@@ -145,6 +149,19 @@ struct authorizer_decision refusal_review(const struct refusals *all, const stru
     return authorizer_decide(all->authorizer, &client, &r->denial.action);
 }
 
+static bool has_fallen_silent(const struct refusal_series *s, uint64_t now_ms)
+{
+    return now_ms - s->last_ms >=
+           max_u64(ACTIVITY_ERROR_GAP_MS, SILENT_PAUSES * s->longest_pause_ms);
+}
+
+/* Such as the fencing that two deployments cause. */
+static bool is_two_bursts(const struct refusal_series *s)
+{
+    return s->longest_pause_ms > ACTIVITY_ERROR_GAP_MS &&
+           s->last_ms - s->first_ms < s->longest_pause_ms + ACTIVITY_ERROR_GAP_MS;
+}
+
 bool refusal_is_ongoing(const struct refusals *all, const struct refusal *r, uint64_t now_ms)
 {
     const struct refusal_series *s = &r->series;
@@ -152,5 +169,8 @@ bool refusal_is_ongoing(const struct refusals *all, const struct refusal *r, uin
     /* One large request can mute its connection for a long time. */
     if (r->kind == REFUSAL_THROTTLED) return now_ms >= s->first_ms + ONGOING_MS + THROTTLE_GAP_MS;
     if (s->count < ONGOING_COUNT || r->row.used_ms < s->first_ms + ONGOING_MS) return false;
+    /* The ACLs show when a denial is repaired. For the rest, only the client's silence does. */
+    if (r->kind != REFUSAL_DENIED && (has_fallen_silent(s, now_ms) || is_two_bursts(s)))
+        return false;
     return r->kind != REFUSAL_DENIED || refusal_review(all, r).verdict == AUTHORIZER_DENIED;
 }

@@ -24,7 +24,7 @@ struct refusal {
     uint64_t count;
     /* A series ends at `until_ms`, unless the refusal is repeated. */
     struct refusal_series {
-        uint64_t count, first_ms, until_ms;
+        uint64_t count, first_ms, last_ms, until_ms, longest_pause_ms;
     } series;
     union {
         struct {
@@ -36,7 +36,7 @@ struct refusal {
         struct {
             enum acl_resource_type resource_type; /* of `name`, unless that is empty */
             const char *advice;                   /* static */
-            bool precedes_login;
+            bool precedes_login, is_handshake;
             char cause[64];
             char reason[ACTIVITY_MESSAGE_MAX + 1];
         } rejection;

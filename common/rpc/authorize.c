@@ -1,5 +1,6 @@
 #include "common/rpc/authorize.h"
 
+#include "common/activity/activity.h"
 #include <stdio.h>
 
 #include "common/rpc/gate.h"
@@ -51,11 +52,21 @@ static enum authorizer_verdict verdict_on(const struct request *r, enum acl_oper
     return authorizer_decide(service_authorizer(r->service), &client, &action).verdict;
 }
 
+/* Decoding does not copy, so a name that the client has sent points into the frame. A relayed or
+ * forwarded frame was written by a node, which may have resolved the name. */
+static bool is_from_client(const struct request *r, struct slice name)
+{
+    return (uintptr_t)name.at - (uintptr_t)r->frame.slice.at < r->frame.slice.n &&
+           r->forwarded == NULL && activity_is_connected_client(r->client);
+}
+
 bool request_may(const struct request *r, enum acl_operation operation, enum acl_resource_type type,
                  struct slice name)
 {
-    return check(r, (struct authorizer_action){
-                        .operation = operation, .resource_type = type, .resource_name = name });
+    return check(r, (struct authorizer_action){ .operation = operation,
+                                                .resource_type = type,
+                                                .resource_name = name,
+                                                .is_name_from_client = is_from_client(r, name) });
 }
 
 bool request_may_quietly(const struct request *r, enum acl_operation operation,

@@ -112,17 +112,10 @@ static bool record(struct service *s, struct recent_ref client, const struct aut
     const struct activity_error *row = activity_add_error(service_activity(s), client, e, now_ms);
     if (row == NULL) return false;
     /* The CLI, the console and mirrors poll for what may not exist. */
-    bool is_lasting =
-        now_ms >= row->series_first_ms + ACTIVITY_LASTING_MS && !client_id_is_own(who->client_id);
+    bool is_lasting = activity_error_is_lasting(row) && !client_id_is_own(who->client_id);
     if (e->advice != NULL && (e->is_rejection || is_lasting))
         refusals_add_rejection(service_refusals(s), who, e, now_ms);
     return true;
-}
-
-static bool is_connected_client(struct recent_ref client)
-{
-    const struct activity_client *c = recent_ref_get(client);
-    return c != NULL && !c->is_http;
 }
 
 static struct slice topic_of(const struct activity *a, const struct response_error *e)
@@ -134,7 +127,8 @@ static struct slice topic_of(const struct activity *a, const struct response_err
 void request_errors_add(struct request_errors *errors, const struct response_error *e)
 {
     const struct request *r = errors->request;
-    if (!is_connected_client(r->client) || r->api == NULL || !r->api->has_kafka_codes) return;
+    if (!activity_is_connected_client(r->client) || r->api == NULL || !r->api->has_kafka_codes)
+        return;
     struct activity *a = service_activity(r->service);
     const struct rejection *rejection = rejection_of(r->header.api_key, e->code);
     unsigned *recorded_n = rejection != NULL ? &errors->rejections_n : &errors->ordinary_n;
@@ -155,17 +149,21 @@ void request_errors_add(struct request_errors *errors, const struct response_err
     /* A client that is newer than the broker learns its versions from that error. */
     if (r->header.api_key != API_API_VERSIONS)
         error.advice = rejection != NULL ? rejection->advice : lasting_advice(e->code);
+    uint64_t now_ms = env_now_ms(errors->env);
+    if (r->header.api_key == API_METADATA && e->code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION &&
+        activity_matches_patterns(r->client, now_ms))
+        error.advice = NULL;
     if (rejection != NULL && rejection->is_fencing)
         error.subject = subject.instance.n > 0 ? subject.instance : subject.transactional_id;
     struct authorizer_client who = { &r->principal, &r->ip, .client_id = r->header.client_id };
-    *recorded_n += record(r->service, r->client, &who, &error, env_now_ms(errors->env));
+    *recorded_n += record(r->service, r->client, &who, &error, now_ms);
 }
 
 static void add_closure(struct service *s, struct recent_ref client,
                         const struct authorizer_client *who, const struct client_error *e,
                         uint64_t now_ms)
 {
-    if (!is_connected_client(client)) return;
+    if (!activity_is_connected_client(client)) return;
     activity_begin_errors(service_activity(s));
     (void)record(s, client, who, e, now_ms);
 }
@@ -200,6 +198,7 @@ void request_errors_add_handshake(struct service *s, const struct env_ip *ip, co
                               .message = slice_of_text(message),
                               .precedes_login = true,
                               .is_handshake = true,
+                              .subject = slice_of_text(message),
                               .advice =
                                   "correct the client's security protocol, CA or certificate" };
     struct activity_identity identity = { *ip, principal_text(&unknown), "", "" };

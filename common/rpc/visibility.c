@@ -36,16 +36,50 @@ bool visibility_allows(struct visibility v, enum acl_operation operation, struct
            may(v, operation, ACL_RESOURCE_GROUP, group);
 }
 
+static bool is_own_client(struct visibility v, const struct problem *f)
+{
+    return v.request != NULL && v.request->principal.kind != PRINCIPAL_ANONYMOUS &&
+           slice_equal_text(f->object_kind, "client") && f->brief != NULL &&
+           slice_equal_text(f->brief->principal, principal_text(&v.request->principal));
+}
+
 /* Without Describe on the cluster, users see only the clients that log in under their own name. */
 static bool shows_finding(struct visibility v, const struct problem *f)
 {
     if (v.describes_cluster || !slice_equal_text(f->object_kind, "client"))
         return visibility_allows(v, ACL_OP_DESCRIBE, f->topic, f->group);
-    const struct principal *user = &v.request->principal;
-    return user->kind != PRINCIPAL_ANONYMOUS && f->brief != NULL &&
-           slice_equal_text(f->brief->principal, principal_text(user)) &&
-           may(v, ACL_OP_DESCRIBE, ACL_RESOURCE_TOPIC, f->topic) &&
+    return is_own_client(v, f) && may(v, ACL_OP_DESCRIBE, ACL_RESOURCE_TOPIC, f->topic) &&
            may(v, ACL_OP_DESCRIBE, ACL_RESOURCE_GROUP, f->group);
+}
+
+/* A user who has lost its ACLs may not describe what its clients are denied. It gets a finding that
+ * is built only from what those clients have sent. The reason and the remedies could quote an ACL.
+ * A response can pass this twice, on the controller and on a broker. */
+static void merge_redacted(const struct problem *f, struct problems *ps)
+{
+    struct problem_brief brief = *f->brief;
+    if (!f->is_name_from_client) {
+        brief.cause = slice_of_text("has trouble with a topic or group that it may not describe");
+        brief.impact = slice_of_text("unknown");
+    }
+    struct slice text = slice_of_text(
+        problems_text(ps, "%s at %s %s", problems_copy(ps, brief.principal),
+                      problems_copy(ps, brief.address), problems_copy(ps, brief.cause)));
+    struct remedy ask;
+    remedy_init(&ask);
+    ask.action = slice_of_text(remedy_action_name(REMEDY_REPAIR));
+    ask.description = slice_of_text("ask an administrator for access, or stop the application");
+    problems_merge(ps,
+                   &(struct problem){ .code = f->code,
+                                      .severity = f->severity,
+                                      .object_kind = f->object_kind,
+                                      .object = text,
+                                      .message = text,
+                                      .brief = &brief,
+                                      .is_name_from_client = f->is_name_from_client,
+                                      .remedies = { .at = &ask, .n = 1 },
+                                      .topic = f->is_name_from_client ? f->topic : SLICE_NULL,
+                                      .group = f->is_name_from_client ? f->group : SLICE_NULL });
 }
 
 bool visibility_merge_findings(struct visibility v, const struct problem_array *findings,
@@ -57,7 +91,10 @@ bool visibility_merge_findings(struct visibility v, const struct problem_array *
         if (!v.describes_all || !v.describes_cluster) f.omitted = 0;
         is_complete &=
             f.omitted == findings->at[i].omitted && problem_code_of(f.code) != PROBLEM_CODES;
-        if (shows_finding(v, &f)) problems_merge(ps, &f);
+        if (shows_finding(v, &f))
+            problems_merge(ps, &f);
+        else if (is_own_client(v, &f))
+            merge_redacted(&f, ps);
     }
     return is_complete && !ps->is_incomplete;
 }

@@ -46,8 +46,9 @@ struct authorizer_action {
     enum acl_operation operation;
     enum acl_resource_type resource_type;
     struct slice resource_name;
-    bool is_any_resource;   /* at least one resource of the type; the name is ignored */
-    bool is_every_resource; /* all of them whose names begin with resource_name */
+    bool is_any_resource;     /* at least one resource of the type; the name is ignored */
+    bool is_every_resource;   /* all of them whose names begin with resource_name */
+    bool is_name_from_client; /* only for reports: it was not resolved from an id or a setting */
 };
 
 enum authorizer_verdict {

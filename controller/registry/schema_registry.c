@@ -132,6 +132,8 @@ static void record_error(struct rest_call *c)
         !slice_equal_text(c->op->client.client_id, GATEWAY_CLIENT_ID))
         return;
     bool is_incompatible = c->error_code == REST_INCOMPATIBLE;
+    /* Schema browsers look for each topic's optional subjects. */
+    bool is_answer = c->status == 404 && c->subject.n > 0 && strcmp(c->route->method, "GET") == 0;
     struct client_error e = {
         .request = "SchemaRegistry",
         .cause = arena_printf(&c->arena, "registry error %d", c->error_code),
@@ -141,7 +143,8 @@ static void record_error(struct rest_call *c)
                                      : arena_printf(&c->arena, "the schema registry refuses %s %s",
                                                     c->route->method, c->route->path)),
         .is_rejection = is_incompatible,
-        .advice = "correct the application's schema, or the subject that it names",
+        .advice =
+            is_answer ? NULL : "correct the application's schema, or the subject that it names",
     };
     request_errors_add_http(c->registry->node->service, &c->op->client, "", &e,
                             env_now_ms(c->registry->env));

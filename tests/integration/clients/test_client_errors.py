@@ -180,6 +180,25 @@ def test_an_oversized_write_is_blamed_on_its_user_who_alone_sees_it_without_the_
     assert seen_by("neighbor") == []
 
 
+@pytest.mark.ci
+def test_a_user_without_acls_sees_its_denials_but_no_name_that_it_has_not_sent(cluster):
+    certs = cluster.issue_user("revoked")
+    with cluster.wire("broker1", certs=cluster.issue_user("app")) as c:
+        topic_id = c.ask("Metadata", 12, topics=[{"name": "dated"}])["topics"][0]["topic_id"]
+
+    def find():
+        with cluster.wire("broker1", certs=certs) as c:
+            for topic in ({"name": "keyed"}, {"name": None, "topic_id": topic_id}):
+                assert c.ask("Metadata", 12, topics=[topic])["topics"][0]["error_code"] == 29
+        findings = cluster.ask("cluster", "status", "--findings", "--certs", certs)["findings"]
+        return findings if len(findings) == 2 else None
+
+    findings = eventually("the findings", find, WAIT_S, 1)
+    assert {f["brief"]["cause"] for f in findings} == {
+        "was denied Describe on topic keyed", "has trouble with a topic or group that it may not describe"}
+    assert "dated" not in json.dumps(findings) and "acl add" not in json.dumps(findings)
+
+
 def test_a_client_without_tls_is_listed_with_the_listener(cluster):
     query = request_header(APIS["ApiVersions"], 0, 1, "plain")
     with socket.create_connection((HOST, cluster["broker1"].port("kafka")), timeout=WAIT_S) as c:

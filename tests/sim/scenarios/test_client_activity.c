@@ -313,10 +313,13 @@ static void read_beyond_the_end(struct story *s)
     flotilla_run(s->f, 1000);
 }
 
+/* NULL asks for all topics. */
 static void ask_metadata(struct story *s, const char *topic, uint64_t pause_ms)
 {
     struct metadata_topic wanted = { .name = slice_of_text(topic) };
-    struct metadata_request q = { .topics = { .at = &wanted, .n = 1 } };
+    struct metadata_request q = {
+        .topics = { .at = &wanted, .n = topic != NULL, .is_null = topic == NULL }
+    };
     struct blocking_call c;
     struct arena arena;
     arena_init(&arena, MIB(1));
@@ -334,7 +337,7 @@ static void ask_often_for_a_typo(struct story *s)
 
 static void ask_rarely_for_a_typo(struct story *s)
 {
-    ask_metadata(s, "ordres", 70000);
+    ask_metadata(s, "ordres", 120000);
 }
 
 static void ask_for_a_topic_without_a_leader(struct story *s)
@@ -353,7 +356,11 @@ TEST(an_error_is_a_finding_once_one_client_has_kept_getting_it_for_minutes)
     struct story s;
     story_begin(&s, 7);
     RUN(&s, "acl add User:* --operation describe --topic ordres");
-    keep_doing(&s, ask_rarely_for_a_typo, 600000);
+    keep_doing(&s, ask_rarely_for_a_typo, 480000);
+    assert_no_finding(&s);
+    keep_doing(&s, ask_rarely_for_a_typo, 480000);
+    expect_in_status(&s, "was rejected with UNKNOWN_TOPIC_OR_PARTITION on topic ordres");
+    flotilla_run(s.f, 300000);
     assert_no_finding(&s);
     keep_doing(&s, ask_often_for_a_typo, 150000);
     assert_no_finding(&s);
@@ -364,7 +371,38 @@ TEST(an_error_is_a_finding_once_one_client_has_kept_getting_it_for_minutes)
     story_end(&s);
 }
 
-TEST(a_client_of_the_registry_is_listed_for_a_missing_subject_but_not_for_a_missing_setting)
+TEST(a_pattern_subscriber_that_still_asks_for_a_missing_topic_is_no_finding)
+{
+    struct story s;
+    story_begin(&s, 7);
+    RUN(&s, "acl add User:* --operation describe --topic ordres");
+    ask_metadata(&s, NULL, 0);
+    keep_doing(&s, ask_often_for_a_typo, 240000);
+    assert_true(listed_errors(&s, "UNKNOWN_TOPIC_OR_PARTITION") > 40);
+    assert_no_finding(&s);
+    story_end(&s);
+}
+
+TEST(a_producer_with_an_incompatible_schema_is_listed)
+{
+    const char *target = "/subjects/orders-value/versions";
+    struct story s;
+    story_begin(&s, 10);
+    struct registry_client *c = registry_client_new(s.f);
+    RUN(&s, "acl add User:* --operation all --topic *");
+    assert_int_equal(
+        registry_client_ask(c, 1, "POST", target, "{\"schema\": \"family=a\"}")->status, 200);
+    for (int i = 0; i < 4; i++) {
+        assert_int_equal(
+            registry_client_ask(c, 1, "POST", target, "{\"schema\": \"family=b\"}")->status, 409);
+        flotilla_run(s.f, 5000);
+    }
+    expect_in_status(&s, "on topic orders: its schema is incompatible");
+    registry_client_free(c);
+    story_end(&s);
+}
+
+TEST(a_client_of_the_registry_is_listed_for_an_unregistered_schema_but_not_for_browsing)
 {
     struct story s;
     story_begin(&s, 10);
@@ -374,8 +412,12 @@ TEST(a_client_of_the_registry_is_listed_for_a_missing_subject_but_not_for_a_miss
         assert_int_equal(registry_client_ask(c, 1, "GET", "/config/stock-value", NULL)->status,
                          404);
         assert_int_equal(
-            registry_client_ask(c, 1, "GET", "/subjects/orders-value/versions/1", NULL)->status,
+            registry_client_ask(c, 1, "GET", "/subjects/stock-key/versions/latest", NULL)->status,
             404);
+        assert_int_equal(registry_client_ask(c, 1, "POST", "/subjects/orders-value",
+                                             "{\"schema\": \"\\\"int\\\"\"}")
+                             ->status,
+                         404);
         flotilla_run(s.f, 10000);
     }
     expect_in_status(

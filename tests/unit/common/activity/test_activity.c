@@ -227,6 +227,64 @@ TEST(a_finding_names_no_transactional_id)
     assert_null(strstr(findings(), "payroll"));
 }
 
+static void fail_login_after(uint64_t pause_s)
+{
+    struct authorizer_client c = { &f.alice, .ip = &f.ip };
+    f.now_ms += pause_s * 1000;
+    refusals_add_login(&f.refusals, &c, "PLAIN", "the password is wrong", f.now_ms);
+}
+
+TEST(a_login_that_fails_at_each_restart_stays_listed_through_the_back_off)
+{
+    static const uint64_t pauses_s[] = { 40, 80, 160, 300, 300 };
+    for (uint64_t pause_s = 0; pause_s <= 20; pause_s += 10) fail_login_after(pause_s);
+    for (size_t i = 0; i < sizeof pauses_s / sizeof *pauses_s; i++) {
+        f.now_ms += pauses_s[i] * 1000;
+        assert_found("failed to log in with PLAIN");
+        fail_login_after(0);
+    }
+    f.now_ms += ACTIVITY_RESTART_GAP_MS;
+    assert_string_equal(findings(), "");
+}
+
+TEST(two_bursts_of_failures_are_no_finding_but_three_are)
+{
+    for (int i = 0; i < 9; i++) {
+        if (i <= 6) assert_string_equal(findings(), "");
+        fail_login_after(i % 3 == 0 ? 240 : 1);
+    }
+    assert_found("failed to log in with PLAIN");
+}
+
+static void fail_handshake(const char *reason)
+{
+    struct authorizer_client c = { &(struct principal){ 0 }, .ip = &f.ip };
+    struct client_error e = { "unknown",
+                              "a failed handshake",
+                              .message = slice_of_text(reason),
+                              .subject = slice_of_text(reason),
+                              .precedes_login = true,
+                              .is_handshake = true,
+                              .advice = "correct it" };
+    activity_begin_errors(&f.activity);
+    if (activity_error_is_lasting(activity_add_error(&f.activity, identify(""), &e, f.now_ms)))
+        refusals_add_rejection(&f.refusals, &c, &e, f.now_ms);
+}
+
+TEST(a_monitor_is_no_finding_and_each_reason_of_lasting_failed_handshakes_is_one)
+{
+    for (int i = 0; i < 60; i++, f.now_ms += 15000) fail_handshake("it closed");
+    assert_string_equal(findings(), "");
+    for (int i = 0; i < 50; i++, f.now_ms += 5000) fail_handshake(i % 2 ? "no TLS" : "unknown CA");
+    struct problem_array list = { 0 };
+    refusals_add_findings(&f.refusals, f.now_ms,
+                          &(struct problems){ .arena = &f.arena, .list = &list });
+    assert_int_equal(list.n, 2);
+    assert_false(slice_equal(list.at[0].object, list.at[1].object));
+    assert_found("a failed handshake: no TLS");
+    assert_found("a failed handshake: unknown CA");
+}
+
 TEST(throttling_is_a_finding_only_while_it_lasts)
 {
     struct authorizer_client c = { &f.alice, .ip = &f.ip };
