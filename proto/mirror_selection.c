@@ -124,14 +124,18 @@ static bool names_topic(const struct mirror_selection *s, struct slice name)
     return selects(s, &s->topics, name) && !mirror_patterns_match(&s->topic_excludes, name);
 }
 
+static bool names_topic_before(const struct mirror_selection *s, struct slice name,
+                               const char *suffix)
+{
+    struct slice topic = queue_name_before(name, suffix);
+    return topic.n > 0 && names_topic(s, topic);
+}
+
 /* Without its parts, a queue would lose its delayed messages and repeat its finished jobs. */
 static bool is_part_of_selected_queue(const struct mirror_selection *s, struct slice name,
                                       const char *suffix)
 {
-    size_t n = strlen(suffix);
-    return name.n > n && slice_equal_text(slice_of(name.at + name.n - n, n), suffix) &&
-           names_topic(s, slice_of(name.at, name.n - n)) &&
-           !mirror_patterns_match(&s->excludes, name);
+    return names_topic_before(s, name, suffix) && !mirror_patterns_match(&s->excludes, name);
 }
 
 bool mirror_selects_topic(const struct mirror_selection *s, struct slice name)
@@ -144,9 +148,10 @@ bool mirror_selects_group(const struct mirror_selection *s, struct slice group_i
 {
     static const char *const of_providers[] = { "amazon.msk.canary.group.*", "strimzi-canary-group",
                                                 "__strimzi-topic-operator-*", NULL };
+    /* A subscription is copied with its queue, and without its progress it would repeat everything. */
+    if (names_topic_before(s, group_id, FEED_GROUP_SUFFIX)) return true;
     return (selects(s, &s->groups, group_id) ||
             is_part_of_selected_queue(s, group_id, SQS_GROUP_SUFFIX) ||
-            is_part_of_selected_queue(s, group_id, FEED_GROUP_SUFFIX) ||
             is_part_of_selected_queue(s, group_id, REDRIVE_GROUP_SUFFIX)) &&
            !is_unnamed_match(of_providers, &s->groups, group_id) &&
            !mirror_patterns_match(&s->group_excludes, group_id);

@@ -107,8 +107,11 @@ static bool delivers_to_its_queue(const struct forwarder *f, const struct cluste
 }
 
 static bool may_feed(const struct forwarder *f, const struct cluster_topic *source,
-                     struct slice queue)
+                     struct slice target)
 {
+    const struct cluster_topic *t = cluster_topic_by_name(f->opts.cluster, target);
+    const struct cluster_topic *delayed = cluster_queue_of_staging(f->opts.cluster, t);
+    struct slice queue = delayed != NULL ? slice_of_text(delayed->name) : target;
     struct arena arena;
     arena_init(&arena, SIZE_MAX); /* in proportion to the setting */
     const struct subscription *s =

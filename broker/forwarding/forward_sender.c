@@ -22,6 +22,7 @@
 #include "broker/forwarding/forward_originals.h"
 #include "broker/forwarding/forward_part.h"
 #include "broker/forwarding/forwarder_impl.h"
+#include "broker/metadata/cluster_queues.h"
 #include "broker/metadata/cluster_subscriptions.h"
 #include "broker/partition/partition_queue.h"
 #include "common/base/assert.h"
@@ -83,6 +84,8 @@ static bool waits_for_full_queue(const struct forward_sender *s)
     if (s->failure != FORWARD_WAIT_TARGET_FULL) return false;
     const struct cluster_topic *t =
         cluster_topic_by_name(s->forwarder->opts.cluster, s->open->intent.target);
+    const struct cluster_topic *queue = cluster_queue_of_staging(s->forwarder->opts.cluster, t);
+    if (queue != NULL) t = queue;
     return t != NULL && t->config.has_queue_retention && t->config.retention_bytes >= 0;
 }
 
@@ -133,6 +136,16 @@ static bool must_abandon(struct forward_sender *s, const struct forward_source *
     return !slice_equal_text(intent->target, c->dead_letter_topic);
 }
 
+/* Another topic can have the name of the queue's staging topic. */
+static bool is_part_of_queue(const struct cluster *cluster, const struct cluster_topic *t,
+                             const struct forward_source *source, struct slice context)
+{
+    uint64_t version;
+    const struct cluster_topic *queue = cluster_queue_of_staging(cluster, t);
+    return uuid_equal((queue != NULL ? queue : t)->topic_id,
+                      source->target_id_of(context, &version));
+}
+
 /* NULL after a pause was started, or the sender has ended. */
 static const struct cluster_topic *find_target(struct forward_sender *s)
 {
@@ -157,6 +170,8 @@ static const struct cluster_topic *find_target(struct forward_sender *s)
     else if (cluster_partition(t, s->open->partition) == NULL)
         pause_after(s, FORWARD_WAIT_PARTITION_MISSING);
     else if (!source->is_redrive && forward_target_endangers_jobs(s->partition, t))
+        pause_after(s, FORWARD_WAIT_TARGET_REFUSES);
+    else if (source->is_feed && !is_part_of_queue(cluster, t, source, intent->context))
         pause_after(s, FORWARD_WAIT_TARGET_REFUSES);
     else if (!forward_access_allows(s->forwarder, s->partition, intent))
         pause_after(s, FORWARD_WAIT_OWNER_DENIED);
@@ -308,6 +323,8 @@ static void build(struct forward_sender *s)
     };
     /* The target must see the headers of a redrive, and on a low disk those of dead letters. */
     if (source->is_redrive || (source->group_of != NULL && s->failure == FORWARD_WAIT_TARGET_FULL))
+        s->part.target_config.compression = TOPIC_COMPRESSION_NONE;
+    if (t->config.role.kind == TOPIC_STAGING)
         s->part.target_config.compression = TOPIC_COMPRESSION_NONE;
     snprintf(s->part.topic, sizeof s->part.topic, "%s", spec->topic);
     memcpy(s->part.queue_group, spec->config.queue_group, sizeof s->part.queue_group);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "broker/forwarding/forwarder_impl.h"
+#include "broker/metadata/cluster_queues.h"
 #include "broker/partition/partition_queue.h"
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
@@ -30,6 +31,8 @@ const struct cluster_topic *forward_target_find(const struct forwarder *f,
         *wait = FORWARD_WAIT_TARGET_MISSING;
     else if (t->mirror != NULL && t->mirror->phase != MIRROR_PHASE_ENDED)
         *wait = FORWARD_WAIT_TARGET_REFUSES;
+    else if (source->is_feed && cluster_queue_of_staging(f->opts.cluster, t) != NULL)
+        return t;
     else if (t->is_internal || !is_ordinary_topic(t->topic_id) || (accepts != NULL && !accepts(t)))
         *wait = FORWARD_WAIT_TARGET_REFUSES;
     return *wait == FORWARD_WAIT_NONE ? t : NULL;
@@ -55,7 +58,8 @@ static enum kafka_error error_of(enum status result)
 {
     if (result == STATUS_DISK_FULL || result == STATUS_QUEUE_FULL) return KAFKA_STORAGE_ERROR;
     if (result == STATUS_UNAVAILABLE) return KAFKA_NOT_ENOUGH_REPLICAS;
-    if (result == STATUS_DENIED) return KAFKA_INVALID_REQUEST; /* a mirror topic */
+    if (result == STATUS_DENIED) return KAFKA_INVALID_REQUEST;  /* a mirror topic */
+    if (result == STATUS_INVALID) return KAFKA_INVALID_REQUEST; /* a staging topic's limit */
     if (result == STATUS_DELETED) return KAFKA_UNKNOWN_TOPIC_ID;
     return LEADER_REPLY_RETRY;
 }
@@ -92,15 +96,13 @@ bool forward_target_is_disk_nearly_full(const struct forwarder *f)
            free_bytes < catalog_disk_to_leave(f->opts.catalog) / 2;
 }
 
-static void serve_batch(void *owner, struct partition *p, struct slice body,
-                        struct leader_caller caller)
+static void append_batch(const struct forwarder *f, struct partition *p, struct slice body,
+                         struct leader_caller caller)
 {
-    const struct forwarder *f = owner;
     struct record_batch batch;
     if (record_batch_check(body, &batch) != BATCH_FINE ||
         !producer_id_is_forwarder(batch.producer_id) || batch.base_sequence < 0 ||
-        (batch.attributes & BATCH_TRANSACTIONAL) != 0 ||
-        !is_ordinary_topic(partition_spec(p)->id.topic_id)) {
+        (batch.attributes & BATCH_TRANSACTIONAL) != 0) {
         leader_reply(caller, KAFKA_INVALID_REQUEST, NULL);
         return;
     }
@@ -122,6 +124,15 @@ static void serve_batch(void *owner, struct partition *p, struct slice body,
     partition_append_start(p, &a->append);
 }
 
+static void serve_batch(void *owner, struct partition *p, struct slice body,
+                        struct leader_caller caller)
+{
+    if (is_ordinary_topic(partition_spec(p)->id.topic_id))
+        append_batch(owner, p, body, caller);
+    else
+        leader_reply(caller, KAFKA_INVALID_REQUEST, NULL);
+}
+
 static bool is_repeat(const struct partition *p, struct slice body)
 {
     struct record_batch b;
@@ -139,6 +150,8 @@ static void serve_feed(void *owner, struct partition *p, struct slice body,
     const struct forwarder *f = owner;
     if ((partition_queue_is_full(p) || catalog_disk_is_low(f->opts.catalog)) && !is_repeat(p, body))
         leader_reply(caller, KAFKA_STORAGE_ERROR, NULL);
+    else if (is_staging_topic(partition_spec(p)->id.topic_id))
+        append_batch(f, p, body, caller);
     else
         serve_batch(owner, p, body, caller);
 }

@@ -67,6 +67,26 @@ static bool adopt(struct share_group *g, const struct cluster_topic *queue, stru
     return known == NULL || !known->is_deleting;
 }
 
+/* A subscription that a Kafka client has written into the setting need not say where it began. */
+static bool knows_its_start(const struct share_group *g, const struct cluster_topic *t)
+{
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX); /* in proportion to the setting */
+    const struct subscription *s =
+        cluster_subscription(cluster_queue_of_feed(cluster_of(g), g->id), t->name, &arena);
+    bool knows = s != NULL && s->from.n > 0;
+    arena_close(&arena);
+    return knows;
+}
+
+void share_feed_add_topic(struct share_group *g, const struct cluster_topic *t)
+{
+    bool is_new =
+        share_topics_find(&g->topics, slice_of_text(t->name)) == NULL && !knows_its_start(g, t);
+    share_topics_open_feed(&g->topics, cluster_of(g), t,
+                           is_new ? SHARE_START_FEED : SHARE_START_QUEUE);
+}
+
 enum kafka_error share_feed_open(struct desk *d, struct share_offsets_change *c)
 {
     const struct cluster *cluster = d->coordinator->opts.cluster;
@@ -83,9 +103,7 @@ enum kafka_error share_feed_open(struct desk *d, struct share_offsets_change *c)
     if (g->deletions > 0 || !share_topics_check(&g->topics, cluster) ||
         account_is_flooded(&d->coordinator->members) || !adopt(g, queue, c->items->topic))
         return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
-    bool is_new = share_topics_find(&g->topics, c->items->topic) == NULL &&
-                  !cluster_has_feed(cluster, g->id, c->items->topic);
-    share_topics_open_feed(&g->topics, cluster, t, is_new ? SHARE_START_FEED : SHARE_START_QUEUE);
+    share_feed_add_topic(g, t);
     g->empty_since_ms = env_wall_ms(d->coordinator->opts.env);
     c->wait.is_ready = is_answered;
     c->wait.proceed = finish_opening;

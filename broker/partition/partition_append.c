@@ -27,6 +27,7 @@
 
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
+#include "common/config/staging_topic.h"
 #include "proto/internal_batch.h"
 
 /* A transfer that comes to nothing commits nothing: whoever it held up looks again by itself. */
@@ -293,6 +294,7 @@ static enum status append_forwarded(struct partition *p, struct partition_append
     enum status s;
     if (joined_known(p, a, &s)) return STATUS_OK;
     if (s == STATUS_OK) s = gap_open(p);
+    if (s == STATUS_OK && is_staging_topic(p->spec.id.topic_id)) s = extensions_admit(p, a);
     return s != STATUS_OK ? s : append_propose(p, a);
 }
 

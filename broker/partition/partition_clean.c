@@ -346,6 +346,16 @@ static void hold_back_for_uploads(const struct partition *p, struct cleaning_log
         log->last_stable_offset = end_offset;
 }
 
+/* A subscribed queue gets every record, also one that a later record replaces. */
+static void hold_back_for_subscriptions(const struct partition *p, struct cleaning_log *log)
+{
+    const void *state = partition_extension(p, EXTENSION_SHARE);
+    if (state == NULL || !p->spec.config.is_compacted) return;
+    uint64_t end_offset =
+        extension_type_of(p, EXTENSION_SHARE)->queue_readers->first_unforwarded_offset(state);
+    if (end_offset < log->last_stable_offset) log->last_stable_offset = end_offset;
+}
+
 struct cleaning partition_cleaning(const struct partition *p, int64_t wall_ms)
 {
     struct rlog *log = log_of(p);
@@ -363,6 +373,7 @@ struct cleaning partition_cleaning(const struct partition *p, int64_t wall_ms)
                                .purge_offset = p->cleaning.purge_offset };
     struct topic_config config = p->spec.config;
     hold_back_for_uploads(p, &of, &config);
+    hold_back_for_subscriptions(p, &of);
     if (is_queue) describe_queue(p, &of);
     struct rlog_segment_facts *segments = rlog_all_segments(log, &of.n);
     of.segments = segments;

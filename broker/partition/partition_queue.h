@@ -23,6 +23,8 @@ struct queue_readers {
     void (*on_enabled)(void *state);
     /* An earlier leader has seen queue retention in newer metadata than this broker has. */
     bool (*has_missed_setting)(const void *state);
+    /* On every replica, of any topic: subscribed queues may lack the records from this offset on. */
+    uint64_t (*first_unforwarded_offset)(const void *state);
 };
 
 /* Proposes this log start offset if it is higher, unless retention is already proposing one. */

@@ -37,13 +37,14 @@ struct feed_plan {
     struct feed_route {
         struct uuid queue_id;
         struct slice queue, group_id, topic_arn;
+        struct slice target; /* the queue, or with a delay its staging topic */
+        struct slice from;   /* as in struct subscription */
         const struct message_filter *filter;
         enum forward_wait
             fault; /* unless it is NONE, nothing is forwarded and `filter` may be NULL */
         bool is_raw, is_fifo_queue;
         bool is_fed_elsewhere;
         int64_t delay_ms;
-        int32_t batch_bytes_max;
     } *routes; /* by queue_id */
     size_t n;
     /* private */
@@ -63,7 +64,7 @@ void feed_plans_check(struct share_service *s);
 /* ---- feed_scan.c ---- */
 
 struct feed_match {
-    int64_t offset, timestamp_ms;
+    int64_t offset;
     enum feed_item_kind kind;
 };
 
@@ -108,8 +109,13 @@ static inline struct share_range feed_range_below(int64_t end_offset)
 {
     return (struct share_range){ .end_offset = end_offset, .outcome = SHARE_OUTCOME_FINISHED };
 }
+/* Whether the queue has an open intent with another target, from before its delay was changed. */
+bool feed_has_other_intent(const struct share_partition *sp, struct slice queue,
+                           struct slice target);
 /* As first_needed_offset in struct extension_type. */
 uint64_t feed_first_needed_offset(const void *state);
+/* As first_unforwarded_offset in struct queue_readers. */
+uint64_t feed_first_unforwarded_offset(const void *state);
 
 /* ---- feed_run.c: at the leader ---- */
 

@@ -2,18 +2,23 @@
  *
  * Exactly-once delivery depends only on the replicated state, whatever a leader submits. A queue has one
  * open intent at a time, `take` admits no gap and no repeat, and `done` moves the start offset. */
+#include <inttypes.h>
 #include <stdio.h>
 
+#include "broker/forwarding/forward_state.h"
 #include "broker/share/feed.h"
+#include "broker/share/feed_progress.h"
 #include "broker/sqs/sns_delivery.h"
 #include "common/base/order.h"
+#include "common/config/staging_topic.h"
+#include "proto/feed_request.h"
 
 static bool decode_context(struct slice encoded, struct feed_intent *out)
 {
     struct reader r = reader_of(encoded);
     feed_intent_decode(&r, 0, NULL, out);
     return reader_done(&r) == STATUS_OK && out->first_offset >= 0 &&
-           out->first_offset < out->end_offset && out->batch_bytes_max >= 0;
+           out->first_offset < out->end_offset && out->delay_ms >= 0;
 }
 
 /* For an intent that was submitted or taken. */
@@ -33,13 +38,33 @@ static const struct share_group_state *group_of(const struct share_partition *sp
     return g != NULL && g->generation == context->generation ? g : NULL;
 }
 
+bool feed_has_other_intent(const struct share_partition *sp, struct slice queue,
+                           struct slice target)
+{
+    for (const struct open_intent *o = NULL; (o = forwarder_next_open(sp->partition, o)) != NULL;) {
+        const struct forward_intent *open = &o->intent;
+        if (!slice_equal(open->target, target) && open->source == EXTENSION_SHARE &&
+            feed_has_format(open->context) &&
+            (slice_equal(open->target, queue) ||
+             slice_equal(queue_name_before(open->target, SQS_STAGING_SUFFIX), queue)))
+            return true;
+    }
+    return false;
+}
+
+static struct slice queue_of(const struct feed_intent *context)
+{
+    return queue_name_before(context->group_id, FEED_GROUP_SUFFIX);
+}
+
 static enum status take(void *state, struct forward_intent *intent, int64_t time_ms)
 {
     struct share_partition *sp = state;
     struct feed_intent context;
     if (!decode_context(intent->context, &context)) return STATUS_MALFORMED;
     const struct share_group_state *g = group_of(sp, &context);
-    bool continues = g != NULL && feed_start_offset(g) >= context.first_offset;
+    bool continues = g != NULL && feed_start_offset(g) >= context.first_offset &&
+                     !feed_has_other_intent(sp, queue_of(&context), intent->target);
     uint32_t kept = 0;
     for (uint32_t i = 0; continues && i < intent->n; i++)
         if (intent->items[i].offset >= (uint64_t)feed_start_offset(g))
@@ -56,9 +81,21 @@ static bool is_withdrawn(const void *state, struct slice encoded, uint64_t offse
     return g == NULL || offset < (uint64_t)feed_start_offset(g);
 }
 
+/* A publisher's headers must not give orders to the staging topic, which delivers none of them. */
+static void set_delayed(struct forward_copy *copy, const struct record *r, int64_t delay_ms)
+{
+    copy->key = r->key;
+    copy->value = r->value;
+    struct reader headers = reader_of(r->headers);
+    for (struct record_header h; record_header_next(&headers, &h);)
+        if (!slice_has_prefix(h.key, "flotilla-")) forward_copy_add_header(copy, h.key, h.value);
+    forward_copy_add_header(copy, slice_of_text(HEADER_DELAY_MS),
+                            slice_of_text(arena_printf(&copy->arena, "%" PRId64, delay_ms)));
+}
+
 static bool compose(struct forward_copy *copy)
 {
-    /* Retention or compaction has removed the record since the scan. */
+    /* Retention has removed the record since the scan. */
     if (copy->original == NULL && copy->item.kind == FEED_ITEM_RECORD) return false;
     struct feed_intent context = context_of(copy->context);
     struct sns_delivery delivery = { .topic = copy->topic,
@@ -67,11 +104,13 @@ static bool compose(struct forward_copy *copy)
                                      .is_fifo_topic = context.is_fifo_topic,
                                      .is_raw = context.is_raw,
                                      .topic_arn = context.topic_arn,
-                                     .queue = copy->target,
-                                     .is_fifo_queue = context.is_fifo_queue,
-                                     .batch_bytes_max = (size_t)context.batch_bytes_max };
+                                     .queue = queue_of(&context),
+                                     .is_fifo_queue = context.is_fifo_queue };
     struct record r = sns_delivery_compose(copy->original, &delivery, &copy->arena);
-    forward_copy_set(copy, &r);
+    if (context.delay_ms > 0)
+        set_delayed(copy, &r, context.delay_ms);
+    else
+        forward_copy_set(copy, &r);
     return true;
 }
 
@@ -118,7 +157,7 @@ const struct forward_source feed_source = {
     .is_feed = true,
 };
 
-/* ---- retention ---- */
+/* ---- retention and compaction ---- */
 
 static bool has_subscriber_without_state(const struct share_partition *sp)
 {
@@ -134,14 +173,51 @@ static bool has_subscriber_without_state(const struct share_partition *sp)
 
 /* State without a subscription counts too, because this broker's metadata may be old. The group's
  * coordinator soon deletes state that is really left over. */
-uint64_t feed_first_needed_offset(const void *state)
+uint64_t feed_first_unforwarded_offset(const void *state)
 {
     const struct share_partition *sp = state;
-    if (partition_spec(sp->partition)->config.role.kind != TOPIC_SNS) return UINT64_MAX;
     if (partition_check_writable(sp->partition) == STATUS_OK && has_subscriber_without_state(sp))
         return 0;
     uint64_t first = share_writer_lowest_reset_offset(&sp->writer);
     for (const struct share_group_state *g = NULL; (g = share_state_next(&sp->state, g)) != NULL;)
         if (is_feed_group(g->group_id)) first = min_u64(first, (uint64_t)feed_start_offset(g));
     return first;
+}
+
+uint64_t feed_first_needed_offset(const void *state)
+{
+    const struct share_partition *sp = state;
+    if (partition_spec(sp->partition)->config.role.kind != TOPIC_SNS) return UINT64_MAX;
+    return feed_first_unforwarded_offset(sp);
+}
+
+/* ---- progress, for clients ---- */
+
+/* Without a subscription or state, it has nothing left to forward. */
+static int64_t progress_of(const struct cluster *cluster, const struct partition *p,
+                           struct slice name)
+{
+    const struct share_partition *sp = partition_extension(p, EXTENSION_SHARE);
+    const struct cluster_topic *queue = cluster_topic_by_name(cluster, name);
+    char text[LIMIT_TOPIC_NAME + sizeof FEED_GROUP_SUFFIX];
+    if (!topic_name_is_valid(name) || (queue != NULL && cluster_queue_is_fed_elsewhere(queue)))
+        return INT64_MAX;
+    snprintf(text, sizeof text, "%.*s" FEED_GROUP_SUFFIX, (int)name.n, (const char *)name.at);
+    struct slice group = slice_of_text(text);
+    const struct share_group_state *g = sp != NULL ? share_state_find(&sp->state, group) : NULL;
+    if (g != NULL) return feed_start_offset(g);
+    return cluster_has_feed(cluster, group, slice_of_text(partition_spec(p)->topic)) ? 0
+                                                                                     : INT64_MAX;
+}
+
+int64_t share_feed_progress(const struct cluster *cluster, const struct partition *p,
+                            struct slice queue)
+{
+    int64_t offset = (int64_t)partition_high_watermark(p);
+    if (!slice_equal_text(queue, FEED_ALL_QUEUES))
+        return min_i64(offset, progress_of(cluster, p, queue));
+    struct topic_matches all = cluster_subscribers_of(cluster, partition_spec(p)->topic);
+    for (size_t i = 0; i < all.n; i++)
+        offset = min_i64(offset, progress_of(cluster, p, slice_of_text(all.at[i]->name)));
+    return offset;
 }

@@ -26,14 +26,17 @@ static struct feed_route route_of(const struct cluster_topic *topic,
         .is_fed_elsewhere = cluster_queue_is_fed_elsewhere(queue),
         /* A FIFO queue delays whatever it stores. */
         .delay_ms = config->role.is_fifo ? 0 : config->sqs_delay_ms,
-        .batch_bytes_max = config->max_message_bytes,
     };
+    route.target = route.delay_ms > 0
+                       ? slice_of_text(arena_printf(a, "%s" SQS_STAGING_SUFFIX, queue->name))
+                       : route.queue;
     struct arena scratch;
     struct err ignored;
     arena_init(&scratch, SIZE_MAX); /* in proportion to the setting */
     const struct subscription *s = cluster_subscription(queue, topic->name, &scratch);
     if (s != NULL) {
         route.is_raw = !s->has_envelope;
+        if (s->from.n > 0) route.from = arena_slice(a, s->from);
         route.topic_arn = s->topic_arn.n > 0 ? arena_slice(a, s->topic_arn) : slice_of_text("");
         route.filter =
             message_filter_compile(s->filter,

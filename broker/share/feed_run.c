@@ -2,7 +2,7 @@
  *
  * 1. If the feed group has no state here, or a mirror may still be copying it, ask its coordinator.
  * 2. Scan the log for matches (feed_scan.c). Subscriptions at nearby offsets share a scan.
- * 3. Submit the matches that are due to the forwarder (feed_intent.c). The next scan runs meanwhile.
+ * 3. Submit the matches to the forwarder (feed_intent.c). The next scan runs meanwhile.
  * 4. Once a second, move the start offsets past the records that did not match.
  *
  * A subscription that cannot take step 3 stops scanning when its list of matches is full, and the others
@@ -134,7 +134,13 @@ static const struct share_group_state *prepare(struct subscriber *s,
     if (s->generation != g->generation) {
         forget_progress(s);
         s->generation = g->generation;
-        s->submitted_offset = s->scanned_offset = feed_start_offset(g);
+        s->submitted_offset = feed_start_offset(g);
+        /* A failover or a forced recovery can leave the log shorter than it was at Subscribe. */
+        int64_t from =
+            min_i64(subscription_from_offset(s->route->from,
+                                             partition_spec(sp->partition)->id.partition),
+                    (int64_t)facts->high_watermark);
+        s->scanned_offset = max_i64(s->submitted_offset, from);
     }
     if (s->row == NULL)
         s->scanned_offset = max_i64(s->scanned_offset, (int64_t)facts->log_start_offset);
@@ -146,15 +152,9 @@ static const struct share_group_state *prepare(struct subscriber *s,
 static void take_row(struct subscriber *s, const struct feed_scan *scan, struct feed_scan_row *row)
 {
     struct env *env = opts_of(s->feed)->env;
-    int64_t wall_ms = env_wall_ms(env);
     s->row = NULL;
     s->scanned_offset = row->end_offset;
-    for (size_t i = 0; i < row->matches.n; i++) {
-        struct feed_match match = row->matches.at[i];
-        /* A producer's clock must not prolong the queue's delay. */
-        match.timestamp_ms = min_i64(match.timestamp_ms, wall_ms);
-        ARRAY_APPEND(&s->matches, match);
-    }
+    for (size_t i = 0; i < row->matches.n; i++) ARRAY_APPEND(&s->matches, row->matches.at[i]);
     /* The subscriptions behind the failure try again without the one that is at it. */
     bool has_failed = row->end_offset == scan->first_offset;
     s->failure =
@@ -225,26 +225,7 @@ static bool start_scan(struct feed *f, size_t slot, int64_t end_offset)
 
 /* ---- step 3 ---- */
 
-/* The offset below which every match has been submitted, once the first `n` in the list are. */
-static int64_t offset_after(const struct subscriber *s, size_t n)
-{
-    return n < s->matches.n ? s->matches.at[n].offset : s->scanned_offset;
-}
-
-static size_t count_due(const struct subscriber *s)
-{
-    struct env *env = opts_of(s->feed)->env;
-    int64_t sent_until_ms = env_wall_ms(env) - s->route->delay_ms;
-    size_t n = s->route->delay_ms > 0 ? 0 : s->matches.n;
-    while (n < s->matches.n && s->matches.at[n].timestamp_ms < sent_until_ms) n++;
-    if (n == 0) {
-        int64_t left_ms = s->matches.at[0].timestamp_ms - sent_until_ms + 1;
-        (void)is_due(s->feed, env_now_ms(env) + (uint64_t)min_i64(left_ms, ADVANCE_PAUSE_MS));
-    }
-    return n;
-}
-
-static struct buf *encode_context(const struct subscriber *s, int64_t end_offset)
+static struct buf *encode_context(const struct subscriber *s)
 {
     const struct topic_role *role = &partition_spec(s->feed->owner->partition)->config.role;
     struct feed_intent context = {
@@ -252,10 +233,10 @@ static struct buf *encode_context(const struct subscriber *s, int64_t end_offset
         .group_id = s->route->group_id,
         .generation = s->generation,
         .first_offset = s->submitted_offset,
-        .end_offset = end_offset,
+        .end_offset = s->scanned_offset,
         .queue_id = s->route->queue_id,
         .metadata_version = cluster_version(opts_of(s->feed)->cluster),
-        .batch_bytes_max = s->route->batch_bytes_max,
+        .delay_ms = s->route->delay_ms,
         .is_raw = s->route->is_raw,
         .is_fifo_topic = role->kind == TOPIC_SNS && role->deduplicates,
         .is_fifo_queue = s->route->is_fifo_queue,
@@ -271,11 +252,10 @@ static void submit(struct subscriber *s)
 {
     struct feed *f = s->feed;
     if (s->is_sending || s->matches.n == 0 || !is_due(f, s->submit_at_ms)) return;
-    size_t n = count_due(s);
-    if (n == 0) return;
-    struct buf *context = encode_context(s, offset_after(s, n));
+    size_t n = s->matches.n;
+    struct buf *context = encode_context(s);
     struct forward_intent intent = { .source = EXTENSION_SHARE,
-                                     .target = s->route->queue,
+                                     .target = s->route->target,
                                      .context = buf_slice(context),
                                      .items = calloc(n, sizeof *intent.items),
                                      .n = (uint32_t)n };
@@ -283,7 +263,8 @@ static void submit(struct subscriber *s)
     for (size_t i = 0; i < n; i++)
         intent.items[i] = (struct forward_item){ .offset = (uint64_t)s->matches.at[i].offset,
                                                  .kind = (uint8_t)s->matches.at[i].kind };
-    s->is_sending = forwarder_submit(f->owner->partition, &intent);
+    s->is_sending = !feed_has_other_intent(f->owner, s->route->queue, intent.target) &&
+                    forwarder_submit(f->owner->partition, &intent);
     free(intent.items);
     buf_unref(context);
     if (!s->is_sending) {
@@ -291,10 +272,8 @@ static void submit(struct subscriber *s)
         (void)is_due(f, s->submit_at_ms);
         return;
     }
-    s->submitted_offset = offset_after(s, n);
-    s->matches.n -= n;
-    memmove(s->matches.at, s->matches.at + n, s->matches.n * sizeof *s->matches.at);
-    if (s->matches.n == 0) ARRAY_FREE(&s->matches);
+    s->submitted_offset = s->scanned_offset;
+    ARRAY_FREE(&s->matches);
 }
 
 void feed_note_intent(struct feed *feed, struct uuid queue_id, enum feed_intent_end how)
@@ -312,10 +291,16 @@ void feed_note_intent(struct feed *feed, struct uuid queue_id, enum feed_intent_
 
 /* ---- step 4 ---- */
 
+/* Every match below it has been submitted. */
+static int64_t first_unsubmitted_offset(const struct subscriber *s)
+{
+    return s->matches.n > 0 ? s->matches.at[0].offset : s->scanned_offset;
+}
+
 static bool can_advance(const struct subscriber *s)
 {
     return s->group != NULL && feed_start_offset(s->group) >= s->submitted_offset &&
-           feed_start_offset(s->group) < offset_after(s, 0);
+           feed_start_offset(s->group) < first_unsubmitted_offset(s);
 }
 
 static void advance(struct feed *f)
@@ -328,7 +313,7 @@ static void advance(struct feed *f)
         const struct subscriber *s = f->subscribers[i];
         if (can_advance(s))
             share_writer_update(&f->owner->writer, s->route->group_id, s->generation,
-                                feed_range_below(offset_after(s, 0)));
+                                feed_range_below(first_unsubmitted_offset(s)));
     }
 }
 

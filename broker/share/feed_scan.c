@@ -88,14 +88,14 @@ static int64_t scan_batch(struct walk *w, struct slice bytes, int64_t next)
             next = r.offset + 1;
             bool is_too_large = it.record_bytes > FORWARD_RECORD_BYTES_MAX;
             offer(w, &r,
-                  (struct feed_match){ r.offset, r.timestamp_ms,
+                  (struct feed_match){ r.offset,
                                        is_too_large ? FEED_ITEM_UNREADABLE : FEED_ITEM_RECORD });
         }
         decompressed_close(&plain);
     }
     /* The last offset is ahead of every subscription that has begun the batch. */
     if (it.status != STATUS_OK && next < end_offset)
-        offer(w, NULL, (struct feed_match){ end_offset - 1, 0, FEED_ITEM_UNREADABLE });
+        offer(w, NULL, (struct feed_match){ end_offset - 1, FEED_ITEM_UNREADABLE });
     return end_offset;
 }
 

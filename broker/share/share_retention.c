@@ -30,6 +30,7 @@
 #include "broker/coordinator/coordinator_shard.h"
 #include "broker/metadata/cluster_restore.h"
 #include "broker/partition/partition_gap.h"
+#include "broker/share/feed.h"
 #include "broker/share/redrive.h"
 #include "broker/share/share_impl.h"
 #include "common/base/order.h"
@@ -439,5 +440,6 @@ const struct queue_readers share_queue_readers = {
     .follow_source = share_discard_follow_source,
     .on_retention_check = on_retention_check,
     .on_enabled = mark_queue,
+    .first_unforwarded_offset = feed_first_unforwarded_offset,
     .has_missed_setting = has_missed_setting,
 };

@@ -5,10 +5,12 @@
  *    This request changes nothing, except that the caller replaces an owner who has lost its permissions.
  * 2. Let the controllers check the new subscription without storing it.
  * 3. Open the queue's feed at the topic's end, unless it is open.
- * 4. Store the subscription.
+ * 4. Store the subscription, with the offset at which the feed stands.
  *
  * After a failure in step 4 the feed stays open, because a concurrent request may need it. The coordinator
- * closes it later. Unsubscribe undoes step 4 and then step 3. */
+ * closes it later. Unsubscribe undoes step 4 and then step 3. It first waits until the queue has what was
+ * published before, as does a change of the filter. */
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "broker/metadata/cluster_subscriptions.h"
@@ -194,6 +196,47 @@ static bool parse_attribute(struct sqs_request *r, struct subject *x, const char
     return sns_fail(&r->error, "AttributeName");
 }
 
+/* ---- progress ---- */
+
+static bool plan_offset(struct sqs_request *r, void *queue)
+{
+    sqs_call_list_offset(r, *(const char **)queue, NULL);
+    return true;
+}
+
+/* As sqs_call_list_offset. */
+static bool read_offset(struct sqs_request *r, const char *queue, int64_t *out)
+{
+    if (!sqs_call_run(r, plan_offset, (void *)&queue) || !sqs_call_check_all(r)) return false;
+    *out = sqs_call_offset(r->calls);
+    return true;
+}
+
+bool sns_await_forwarding(struct sqs_request *r, const char *queue)
+{
+    enum { POLL_MS = 20, WAIT_MS_MAX = 20000 }; /* SDKs give up after 30 s, and repeat a 503 */
+    int64_t end = 0, offset = 0, previous = -1;
+    uint64_t began_ms = exchange_now_ms(r->exchange), moved_ms = began_ms;
+    if (r->queue.is_mirrored) return true;
+    if (!read_offset(r, NULL, &end)) return false;
+    while (read_offset(r, queue != NULL ? queue : FEED_ALL_QUEUES, &offset)) {
+        uint64_t now_ms = exchange_now_ms(r->exchange);
+        if (offset >= end) return true;
+        if (offset != previous) moved_ms = now_ms;
+        previous = offset;
+        if (now_ms - moved_ms > FEED_STALLED_MS || now_ms - began_ms > WAIT_MS_MAX)
+            return sqs_fail(
+                &r->error, SQS_UNAVAILABLE,
+                "Nothing was changed, because up to %" PRId64
+                " published messages have not reached %s yet. Run `flotilla cluster status` for the cause, or skip them with `flotilla group reset %s" FEED_GROUP_SUFFIX
+                " %s --to end`.",
+                end - offset, queue != NULL ? "the queue" : "a subscribed queue",
+                queue != NULL ? queue : "QUEUE", r->name);
+        if (!sqs_request_sleep(r, POLL_MS)) return false;
+    }
+    return false;
+}
+
 /* ---- changes ---- */
 
 static bool authorize_feed(struct sqs_request *r, const struct subject *x)
@@ -251,6 +294,13 @@ static bool change(struct sqs_request *r, struct subject *x, enum sqs_change_mod
     return sqs_call_run(r, plan_change, x) && check_change(r, x);
 }
 
+static bool plan_confirmation(struct sqs_request *r, void *arg)
+{
+    const struct subject *x = arg;
+    sqs_call_list_offset(r, x->queue, subscription_change_text(&x->change, &r->arena));
+    return true;
+}
+
 bool sns_set_subscription_attributes(struct sqs_request *r)
 {
     struct subject x = { .change.must_exist = true, .reason_prefix = "" };
@@ -258,27 +308,89 @@ bool sns_set_subscription_attributes(struct sqs_request *r)
     if (!find(r, &x)) return false;
     if (!x.is_shown) return fail_missing(r);
     if (!parse_attribute(r, &x, name.n > 0 ? (const char *)name.at : "",
-                         sns_parameter(r->in, "AttributeValue")) ||
-        !change(r, &x, SQS_CHANGE_FOR_REAL))
+                         sns_parameter(r->in, "AttributeValue")))
         return false;
+    bool is_content = (x.change.named & SUBSCRIPTION_CONTENT) != 0;
+    if (is_content && !shows_change(&x) &&
+        (!change(r, &x, SQS_CHANGE_TRIAL) || !sns_await_forwarding(r, x.queue)))
+        return false;
+    if (!change(r, &x, SQS_CHANGE_FOR_REAL)) return false;
+    /* It fails if a concurrent request has changed the subscription again. */
+    if (is_content && !sqs_call_run(r, plan_confirmation, &x)) r->error.code = SQS_OK;
     await(r, &x, shows_change);
     return true;
+}
+
+/* Asks the controllers whether the subscription exists. They check the permissions on the two topics. */
+static bool plan_probe(struct sqs_request *r, void *arg)
+{
+    const struct subject *x = arg;
+    const struct subscription_change nothing = { .to.topic = slice_of_text(r->name),
+                                                 .must_exist = true };
+    sqs_call_change_subscriptions(r, x->queue, TOPIC_LIST_APPEND,
+                                  subscription_change_text(&nothing, &r->arena), x->mode);
+    return authorize_feed(r, x);
+}
+
+struct queue_search {
+    struct sqs_request *request;
+    struct subject *subject;
+};
+
+static void match_queue(void *arg, const struct cluster_topic *t)
+{
+    const struct queue_search *s = arg;
+    if (t->config.role.kind == TOPIC_QUEUE &&
+        has_id(t->name, slice_of_text(s->request->name), s->subject->id))
+        s->subject->queue = arena_text(&s->request->arena, slice_of_text(t->name));
+}
+
+static bool plan_probe_by_id(struct sqs_request *r, void *arg)
+{
+    struct subject *x = arg;
+    cluster_each_topic(exchange_cluster(r->exchange), match_queue, &(struct queue_search){ r, x });
+    return x->queue == NULL || plan_probe(r, x);
+}
+
+static bool fail_changing(struct sqs_request *r)
+{
+    return sqs_fail(&r->error, SQS_UNAVAILABLE,
+                    "Another request is changing the subscription. Try again.");
+}
+
+/* This broker's metadata may lack a new subscription, so only the controllers can say that none exists. */
+static bool find_unshown(struct sqs_request *r, struct subject *x)
+{
+    x->mode = SQS_CHANGE_TRIAL;
+    if (!sqs_call_run_unchecked(r, plan_probe_by_id, x)) return false;
+    if (x->queue == NULL || r->calls->error == KAFKA_RESOURCE_NOT_FOUND ||
+        r->calls->error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION)
+        return true;
+    return sqs_call_check_all(r) && look(r, x, shows_subscription, SQS_METADATA_WAIT_MS) &&
+           (x->is_shown || fail_changing(r));
 }
 
 static bool plan_removal(struct sqs_request *r, void *arg)
 {
     const struct subject *x = arg;
-    sqs_call_change_subscriptions(r, x->queue, TOPIC_LIST_SUBTRACT, r->name, SQS_CHANGE_FOR_REAL);
+    sqs_call_change_subscriptions(r, x->queue, TOPIC_LIST_SUBTRACT, r->name, x->mode);
     return authorize_feed(r, x);
+}
+
+static bool remove_setting(struct sqs_request *r, struct subject *x, enum sqs_change_mode mode)
+{
+    x->mode = mode;
+    return sqs_call_run_unchecked(r, plan_removal, x) &&
+           (r->calls->error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION || sqs_call_check_all(r));
 }
 
 bool sns_unsubscribe(struct sqs_request *r)
 {
     struct subject x = { 0 };
-    if (!find(r, &x)) return false;
+    if (!find(r, &x) || (!x.is_shown && !find_unshown(r, &x))) return false;
     if (!x.is_shown) return true;
-    if (!sqs_call_run_unchecked(r, plan_removal, &x) ||
-        (r->calls->error != KAFKA_UNKNOWN_TOPIC_OR_PARTITION && !sqs_call_check_all(r)))
+    if (!remove_setting(r, &x, SQS_CHANGE_TRIAL) || !sns_await_forwarding(r, x.queue) ||
+        !remove_setting(r, &x, SQS_CHANGE_FOR_REAL))
         return false;
     await(r, &x, shows_none);
     sqs_admin_close_feeds(r, x.queue, r->name);
@@ -324,18 +436,6 @@ static bool parse_subscription(struct sqs_request *r, struct subject *x)
     return true;
 }
 
-/* Step 1. The controllers check the permissions on the two topics. */
-static bool plan_probe(struct sqs_request *r, void *arg)
-{
-    const struct subject *x = arg;
-    const struct subscription_change nothing = { .to.topic = slice_of_text(r->name),
-                                                 .must_exist = true };
-    sqs_call_change_subscriptions(r, x->queue, TOPIC_LIST_APPEND,
-                                  subscription_change_text(&nothing, &r->arena),
-                                  SQS_CHANGE_FOR_REAL);
-    return authorize_feed(r, x);
-}
-
 /* Clients format the same JSON differently. */
 static bool is_same_json(struct sqs_request *r, struct slice a, struct slice b)
 {
@@ -347,9 +447,7 @@ static bool is_same_json(struct sqs_request *r, struct slice a, struct slice b)
 static bool compare(struct sqs_request *r, struct subject *x)
 {
     if (!look(r, x, shows_subscription, SQS_METADATA_WAIT_MS)) return false;
-    if (!x->is_shown)
-        return sqs_fail(&r->error, SQS_UNAVAILABLE,
-                        "Another request is changing the subscription. Try again.");
+    if (!x->is_shown) return fail_changing(r);
     unsigned different = subscription_differences(&x->shown, &x->change.to) & x->change.named;
     if (is_same_json(r, x->shown.filter, x->change.to.filter))
         different &= ~(unsigned)SUBSCRIPTION_FILTER;
@@ -370,10 +468,15 @@ static bool plan_opening(struct sqs_request *r, void *arg)
 /* Steps 2 to 4. */
 static bool create(struct sqs_request *r, struct subject *x)
 {
+    int64_t from = 0;
     x->change.named |= SUBSCRIPTION_ENVELOPE | SUBSCRIPTION_TOPIC_ARN | SUBSCRIPTION_QUEUE_ARN;
     if (!change(r, x, SQS_CHANGE_TRIAL) || !sqs_call_run(r, plan_opening, x) ||
-        !sqs_call_check_all(r) || !change(r, x, SQS_CHANGE_FOR_REAL))
+        !sqs_call_check_all(r) || !read_offset(r, x->queue, &from))
         return false;
+    x->change.to.from = slice_of_text(arena_printf(&r->arena, "%" PRId64, from));
+    x->change.named |= SUBSCRIPTION_FROM;
+    if (!change(r, x, SQS_CHANGE_FOR_REAL)) return false;
+    x->change.named &= ~(unsigned)SUBSCRIPTION_FROM; /* that of a concurrent request may have won */
     await(r, x, shows_change);
     return true;
 }
@@ -398,6 +501,7 @@ static void print_arn(struct sqs_request *r, const char *queue, const struct sub
 bool sns_subscribe(struct sqs_request *r)
 {
     struct subject x = { .reason_prefix = "Attributes Reason: " };
+    x.mode = SQS_CHANGE_FOR_REAL;
     if (!sqs_call_run(r, NULL, NULL) || !parse_subscription(r, &x) ||
         !sqs_call_run(r, plan_probe, &x))
         return false;

@@ -319,7 +319,8 @@ bool sns_create_topic(struct sqs_request *r)
 
 bool sns_delete_topic(struct sqs_request *r)
 {
-    if (sqs_call_run(r, NULL, NULL)) return sqs_admin_delete_topics(r);
+    if (sqs_call_run(r, NULL, NULL) && sns_await_forwarding(r, NULL))
+        return sqs_admin_delete_topics(r);
     if (r->error.code == SQS_NO_QUEUE) r->error.code = SQS_OK;
     return r->error.code == SQS_OK;
 }

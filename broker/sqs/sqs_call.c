@@ -19,6 +19,7 @@
 #include "proto/gen/delete_topics.h"
 #include "proto/gen/describe_share_group_offsets.h"
 #include "proto/gen/incremental_alter_configs.h"
+#include "proto/gen/list_offsets.h"
 #include "proto/gen/produce.h"
 #include "proto/gen/redrive.h"
 #include "proto/gen/staged_messages.h"
@@ -255,6 +256,29 @@ void sqs_call_feed(struct sqs_request *r, const char *queue, struct slice topic,
                    request.group_id);
 }
 
+void sqs_call_list_offset(struct sqs_request *r, const char *feed_queue, const char *feed_change)
+{
+    struct list_offsets_partition latest = { .current_leader_epoch = -1, .timestamp = -1 };
+    struct list_offsets_topic topic = { .name = slice_of_text(r->name),
+                                        .partitions = { KEEP(r, latest), .n = 1 } };
+    struct list_offsets_request request = {
+        .replica_id = -1,
+        .topics = { KEEP(r, topic), .n = 1 },
+        .feed_queue = slice_of_text(feed_queue != NULL ? feed_queue : ""),
+        .feed_change = slice_of_text(feed_change != NULL ? feed_change : ""),
+        .metadata_version = (int64_t)cluster_version(exchange_cluster(r->exchange)),
+    };
+    to_leader(add(r, "read the progress of subscriptions", API_LIST_OFFSETS, 6, KEEP(r, request)),
+              r->queue.topic_id, 0);
+}
+
+int64_t sqs_call_offset(const struct sqs_call *call)
+{
+    const struct list_offsets_response *a = call->sent.response;
+    ASSERT(call->sent.api_key == API_LIST_OFFSETS && call->error == KAFKA_NONE);
+    return a->topics.at->partitions.at->offset;
+}
+
 void sqs_call_describe_group(struct sqs_request *r)
 {
     struct describe_share_group_offsets_group group = { .group_id = slice_of_text(r->queue.group),
@@ -357,6 +381,12 @@ static void read_feed(struct sqs_call *call, const struct alter_share_group_offs
                   a->topics.at->partitions.at->error_message);
 }
 
+static void read_offset(struct sqs_call *call, const struct list_offsets_response *a)
+{
+    if (a->topics.n == 1 && a->topics.at->partitions.n == 1)
+        set_error(call, a->topics.at->partitions.at->error_code, SLICE_NULL);
+}
+
 static void read_result(struct sqs_call *call)
 {
     const void *response = call->sent.response;
@@ -375,6 +405,7 @@ static void read_result(struct sqs_call *call)
     case API_DELETE_GROUPS: read_delete_groups(call, response); break;
     case API_DESCRIBE_SHARE_GROUP_OFFSETS: read_group(call, response); break;
     case API_ALTER_SHARE_GROUP_OFFSETS: read_feed(call, response); break;
+    case API_LIST_OFFSETS: read_offset(call, response); break;
     default: ASSERT(false);
     }
 }

@@ -5,11 +5,11 @@
 #include "common/base/assert.h"
 #include "proto/txn_marker.h"
 
-static const char *check_message(const struct admission *a, const struct record *r,
-                                 uint32_t record_bytes)
+static const char *check_message(const struct admission *a, const struct record_batch *b,
+                                 const struct record *r, uint32_t record_bytes)
 {
     if (record_bytes > FORWARD_RECORD_BYTES_MAX) return "A staged record is larger than 16 MiB.";
-    if (a->target == NULL) return NULL;
+    if (a->target == NULL || producer_id_is_forwarder(b->producer_id)) return NULL;
     if ((int64_t)record_bytes + BATCH_HEADER_BYTES > a->target->max_message_bytes)
         return "A record is larger than the max.message.bytes of the topic that it is delivered to.";
     if (a->target->is_compacted && slice_is_null(r->key))
@@ -74,10 +74,12 @@ static bool check_records(const struct admission *a, const struct record_batch *
     for (int32_t index = 0; record_next(&it, &r); index++) {
         struct directive d;
         const char *fault = directive_parse(&r, a->now_ms, &d);
-        if (fault == NULL) fault = directive_find_mistake(&r);
+        /* The publisher of a forwarded record can no longer correct it. */
+        if (fault == NULL && !producer_id_is_forwarder(b->producer_id))
+            fault = directive_find_mistake(&r);
         if (fault == NULL) fault = check_directive(a, &d);
         if (fault == NULL && !directive_is_command(d.kind))
-            fault = check_message(a, &r, it.record_bytes);
+            fault = check_message(a, b, &r, it.record_bytes);
         if (r.offset != index) fault = "The records of the batch do not have consecutive offsets.";
         if (fault != NULL) reject_record(v, index, fault);
         has_message |= !directive_is_command(d.kind);

@@ -26,6 +26,7 @@ static const struct attribute {
     { "queue_arn", FIELD(queue_arn), NULL },
     { "redrive_policy", FIELD(redrive_policy), NULL },
     { "owner", FIELD(owner), NULL },
+    { "from", FIELD(from), NULL },
 };
 
 enum { ATTRIBUTES = sizeof attributes / sizeof *attributes };
@@ -96,6 +97,32 @@ bool subscriptions_have(struct slice list, struct slice topic)
     return false;
 }
 
+/* Returns -1 unless the next item is a number. */
+static int64_t take_offset(struct slice *offsets)
+{
+    enum { DIGITS_MAX = 19 };
+    struct slice digits = take_until(offsets, ',');
+    uint64_t offset = 0;
+    for (size_t i = 0; i < digits.n; i++) {
+        if (digits.at[i] < '0' || digits.at[i] > '9') return -1;
+        offset = offset * 10 + (uint64_t)(digits.at[i] - '0');
+    }
+    return digits.n > 0 && digits.n <= DIGITS_MAX && offset <= INT64_MAX ? (int64_t)offset : -1;
+}
+
+static bool are_offsets(struct slice offsets)
+{
+    while (offsets.n > 0)
+        if (take_offset(&offsets) < 0) return false;
+    return true;
+}
+
+int64_t subscription_from_offset(struct slice from, int32_t partition)
+{
+    while (partition-- > 0) take_until(&from, ',');
+    return from.n > 0 ? take_offset(&from) : 0;
+}
+
 static bool fail(struct err *err, const char *reason, struct slice about)
 {
     about = utf8_shorten(about, 80);
@@ -131,7 +158,7 @@ bool subscription_change_next(struct slice *items, struct arena *a, struct subsc
     if (!topic_name_is_valid(out->to.topic)) return fail(err, "invalid topic name", out->to.topic);
     while (item.n > 0)
         if (!read_attribute(take_until(&item, '&'), a, out, err)) return false;
-    return true;
+    return are_offsets(out->to.from) || fail(err, "invalid offsets", out->to.from);
 }
 
 static size_t count_items(struct slice list)
@@ -266,8 +293,10 @@ static enum status apply(struct subscriptions *all, enum topic_list_change chang
         return STATUS_NOT_FOUND;
     }
     if (found == NULL) all->at[all->n++] = (struct subscription){ .topic = item->to.topic };
+    /* The later of two concurrent subscribers may have seen the feed advance. */
+    unsigned named = found != NULL ? item->named & ~(unsigned)SUBSCRIPTION_FROM : item->named;
     for (size_t i = 0; i < ATTRIBUTES; i++)
-        if ((item->named & 1U << i) != 0) set_value(&all->at[at], i, value_of(&item->to, i));
+        if ((named & 1U << i) != 0) set_value(&all->at[at], i, value_of(&item->to, i));
     return STATUS_OK;
 }
 

@@ -32,6 +32,9 @@ struct subscription {
     /* As copy_owner_choose writes it. The controller ignores what a client sends. Without an owner,
      * no ACL is checked. */
     struct slice owner;
+    /* The offsets at which it began, by partition and separated by commas. It forwards no record below
+     * them, whatever a mirror, a restore or a reset makes of its progress. They never change. */
+    struct slice from;
 };
 
 struct subscriptions {
@@ -52,6 +55,9 @@ const char *subscriptions_text(const struct subscriptions *all, struct arena *a)
 bool subscriptions_next_topic(struct slice *list, struct slice *topic);
 bool subscriptions_have(struct slice list, struct slice topic);
 
+/* Reads `from`. A partition that was added later began at 0. */
+int64_t subscription_from_offset(struct slice from, int32_t partition);
+
 /* The same in every cluster. It is the last part of the subscription's ARN. */
 struct uuid subscription_id(struct slice queue, struct slice topic);
 
@@ -65,6 +71,9 @@ enum subscription_attribute {
     SUBSCRIPTION_QUEUE_ARN = 1 << 4,
     SUBSCRIPTION_REDRIVE_POLICY = 1 << 5,
     SUBSCRIPTION_OWNER = 1 << 6,
+    SUBSCRIPTION_FROM = 1 << 7,
+    /* These decide what the queue gets, so they must not change for records that still wait. */
+    SUBSCRIPTION_CONTENT = SUBSCRIPTION_FILTER | SUBSCRIPTION_SCOPE | SUBSCRIPTION_ENVELOPE,
 };
 
 struct subscription_change {

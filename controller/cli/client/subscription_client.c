@@ -1,11 +1,15 @@
 #include "controller/cli/client/subscription_client.h"
 
+#include <inttypes.h>
+
 #include "common/base/assert.h"
+#include "common/base/text.h"
 #include "common/security/copy_path.h"
 #include "controller/cli/client/activity_client.h"
 #include "controller/cli/client/admin.h"
 #include "controller/cli/client/configs.h"
 #include "controller/cli/client/groups.h"
+#include "controller/cli/client/offsets.h"
 #include "controller/cli/client/scratch.h"
 #include "controller/cli/client/share_groups.h"
 #include "proto/feed_request.h"
@@ -120,16 +124,111 @@ int subscription_check(struct cli *cli, const char *queue, const struct subscrip
     return append(cli, queue, change, true);
 }
 
+/* Adds the offsets at which the feed has just been opened. */
+static int add_start(struct cli *cli, struct brokers *b, const char *queue,
+                     struct subscription_change *change)
+{
+    struct offsets o;
+    struct text from = { 0 };
+    int failed = offsets_open(&o, cli, b, arena_text(&cli->arena, change->to.topic), -1);
+    o.feed_queue = queue;
+    for (uint32_t i = 0; failed == CLI_DONE && i < o.place.partitions_n; i++) {
+        int64_t offset = 0;
+        failed = offsets_find(&o, (int32_t)i, TIMESTAMP_LATEST, &offset);
+        text_add(&from, "%s%" PRId64, i > 0 ? "," : "", offset);
+    }
+    if (from.n > 0) change->to.from = arena_slice(&cli->arena, slice_of(from.at, from.n));
+    change->named |= SUBSCRIPTION_FROM;
+    text_close(&from);
+    offsets_close(&o);
+    return failed;
+}
+
+/* How many records lie between the feed and the `n` ends. */
+static int count_waiting(struct offsets *feed, const int64_t *ends, uint32_t n, int64_t *out)
+{
+    int failed = offsets_look(feed);
+    *out = 0;
+    for (uint32_t i = 0; failed == CLI_DONE && i < n; i++) {
+        int64_t offset = 0;
+        failed = offsets_find(feed, (int32_t)i, TIMESTAMP_LATEST, &offset);
+        if (offset < ends[i]) *out += ends[i] - offset;
+    }
+    return failed;
+}
+
+static int await_ends(struct offsets *feed, const int64_t *ends, uint32_t n)
+{
+    struct cli *cli = feed->cli;
+    uint64_t moved_ms = 0;
+    for (int64_t waiting, previous = -1;; previous = waiting) {
+        int failed = count_waiting(feed, ends, n, &waiting);
+        if (failed != CLI_DONE || waiting == 0) return failed;
+        if (waiting != previous) moved_ms = loop_now_ms(&cli->loop);
+        if (loop_now_ms(&cli->loop) - moved_ms > FEED_STALLED_MS)
+            return cli_fail(
+                cli, CLI_FAILED,
+                "nothing was changed, because the subscription is stalled %" PRId64
+                " record%s behind; see flotilla cluster status, or skip %s with flotilla group reset %s %s --to end",
+                waiting, waiting == 1 ? "" : "s", waiting == 1 ? "it" : "them",
+                feed_group_of(cli, feed->feed_queue), feed->topic);
+        loop_pause(&cli->loop, PAUSE_MS);
+    }
+}
+
+int subscription_await(struct cli *cli, struct brokers *b, const char *queue, const char *topic)
+{
+    struct offsets o;
+    offsets_see(&o, cli, b, topic, loop_now_ms(&cli->loop) + cli->timeout_ms);
+    uint32_t n = o.place.partitions_n;
+    int64_t *ends = arena_array(&cli->arena, n + 1, sizeof *ends);
+    int failed = CLI_DONE;
+    ASSERT(ends != NULL);
+    for (uint32_t i = 0; failed == CLI_DONE && i < n; i++)
+        failed = offsets_find(&o, (int32_t)i, TIMESTAMP_LATEST, &ends[i]);
+    o.feed_queue = queue;
+    /* The owner of a queue may leave a topic that it can no longer describe. */
+    if (n == 0)
+        cli_warn(
+            cli,
+            "cannot describe topic %s, so the queue will not get the records that still wait there",
+            cli_name(cli, topic));
+    else if (failed == CLI_DONE)
+        failed = await_ends(&o, ends, n);
+    offsets_close(&o);
+    return failed;
+}
+
+/* The records that are written afterwards get the new filter. A concurrent change makes it give up. */
+static void await_leaders(struct cli *cli, struct brokers *b, const char *queue,
+                          const struct subscription_change *change)
+{
+    struct offsets o;
+    int64_t ignored;
+    offsets_see(&o, cli, b, arena_text(&cli->arena, change->to.topic),
+                loop_now_ms(&cli->loop) + FEED_STALLED_MS);
+    o.feed_queue = queue;
+    o.feed_change = subscription_change_text(change, &cli->arena);
+    for (uint32_t i = 0; i < o.place.partitions_n && loop_now_ms(&cli->loop) < o.until_ms; i++)
+        offsets_ask(&o, (int32_t)i, TIMESTAMP_LATEST, &ignored);
+    offsets_close(&o);
+}
+
 int subscription_apply(struct cli *cli, struct brokers *b, const char *queue,
                        const struct subscription_change *change)
 {
     struct offset_commit_partition open = { .committed_offset = FEED_OFFSET_OPEN };
     struct offset_commit_topic topic = { .name = change->to.topic,
                                          .partitions = { .at = &open, .n = 1 } };
+    struct subscription_change whole = *change;
     int failed = subscription_check(cli, queue, change);
     if (failed == CLI_DONE && !change->must_exist)
         failed = share_groups_reset(cli, b, feed_group_of(cli, queue), &topic);
-    return failed == CLI_DONE ? append(cli, queue, change, false) : failed;
+    if (failed == CLI_DONE && !change->must_exist) failed = add_start(cli, b, queue, &whole);
+    if (failed == CLI_DONE) failed = append(cli, queue, &whole, false);
+    if (failed == CLI_DONE && change->must_exist && (change->named & SUBSCRIPTION_CONTENT) != 0)
+        await_leaders(cli, b, queue, change);
+    return failed;
 }
 
 /* The coordinator refuses until its metadata lacks the subscription. */

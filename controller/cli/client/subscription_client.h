@@ -22,6 +22,9 @@ int subscription_check(struct cli *cli, const char *queue,
 /* Subscribes from the topic's end, or changes the named attributes. It is safe to repeat. */
 int subscription_apply(struct cli *cli, struct brokers *b, const char *queue,
                        const struct subscription_change *change);
+/* Waits until the queue has what the topic holds now, and fails if the subscription is stalled. Call it
+ * before a change of SUBSCRIPTION_CONTENT, and before a removal. */
+int subscription_await(struct cli *cli, struct brokers *b, const char *queue, const char *topic);
 /* Also forgets the subscription's progress. It is safe to repeat. */
 int subscription_remove(struct cli *cli, struct brokers *b, const char *queue, struct slice topic,
                         bool validate_only);

@@ -5,7 +5,10 @@
  * F3  A stalled subscription delays no other, and no writer.
  * F4  No batch is sent for a denied owner. scenarios/test_queue_subscriptions.c checks that one.
  * F5  Subscribing again changes no offset.
- * F6  Retention never passes a subscription of an SNS topic. */
+ * F6  Retention never passes a subscription of an SNS topic, and compaction passes none. The scenarios check
+ *     the latter.
+ * F7  A record that is acknowledged before a change of the filter, or before Unsubscribe, gets the
+ *     earlier filter. One that is written after that call has returned gets the later one. That holds for a queue with a delay too. */
 #include "tests/sim/cluster/feed_workload.h"
 
 #include <inttypes.h>
@@ -13,6 +16,7 @@
 #include <stdlib.h>
 
 #include "common/config/sqs_queue.h"
+#include "common/config/staging_topic.h"
 #include "common/config/topic.h"
 #include "proto/feed_request.h"
 #include "proto/gen/alter_share_group_offsets.h"
@@ -28,10 +32,13 @@
     } while (0)
 
 enum { KINDS = 3, WRITERS_MAX = 26, CLIENTS_MAX = 6, PATIENCE_MS = 120000, RESUBSCRIBE_MS = 300 };
+enum { PERIODS_MAX = 32, DELAY_MS = 4000 };
 
-enum queue { ALL, LATE, NONE, FULL };
-const char *const feed_queue_names[FEED_QUEUES] = { "feed-all", "feed-late", "feed-none",
-                                                    "feed-full" };
+enum queue { ALL, LATE, NONE, FULL, SHIFTING };
+const char *const feed_queue_names[FEED_QUEUES] = {
+    "feed-all",  "feed-late",     "feed-none",
+    "feed-full", "feed-shifting", "feed-shifting" SQS_STAGING_SUFFIX
+};
 static const struct {
     const char *filter;
     unsigned kinds; /* a bit for each that matches */
@@ -49,6 +56,10 @@ struct stream {
     bool is_news;
     /* The queue LATE gets no value below the first, and every matching one from the second on. */
     uint64_t acked_before_late, written_before_late;
+    /* For SHIFTING: the values in [first, end) surely get that period's filter. Those between two periods may get either. */
+    struct {
+        uint64_t first, end;
+    } periods[PERIODS_MAX];
 };
 
 struct feed_workload {
@@ -58,6 +69,9 @@ struct feed_workload {
     size_t clients_n;
     struct stream streams[WRITERS_MAX];
     size_t streams_n;
+    /* The kinds that SHIFTING gets in each period. In the first, it has no subscription. */
+    unsigned period_kinds[PERIODS_MAX];
+    size_t period; /* the current one */
     bool may_repeat;
     enum { RUNNING, STOPPING, STOPPED } phase;
     struct kafka_request resubscribe;
@@ -77,6 +91,7 @@ static void add_writer(struct feed_workload *w, const char *topic, int32_t parti
     struct stream *s = &w->streams[w->streams_n++];
     s->writer = kafka_writer_new(w->client, name, topic, partition, (struct sim_range){ 5, 400 });
     s->is_news = strcmp(topic, FEED_NEWS) == 0;
+    s->periods[w->period].end = UINT64_MAX;
     kafka_writer_label(s->writer, KINDS);
 }
 
@@ -138,6 +153,37 @@ static void subscribe(struct feed_workload *w, enum queue queue)
             filters[queue].filter);
 }
 
+/* A command that fails may have taken effect. */
+static void shift_subscription(struct feed_workload *w, const char *topic, unsigned kinds)
+{
+    enum { EXIT_NOT_FOUND = 4 };
+    const char *queue = feed_queue_names[SHIFTING];
+    uint64_t end_ms = sim_now_ms(flotilla_sim(w->f)) + PATIENCE_MS;
+    for (int status = -1; status != 0 && !(kinds == 0 && status == EXIT_NOT_FOUND);) {
+        if (sim_now_ms(flotilla_sim(w->f)) > end_ms) FAIL(w, "%s", w->op.error);
+        status = kinds == 0
+                     ? operator_runs(&w->op, "queue unsubscribe %s %s --yes", queue, topic)
+                     : operator_runs(&w->op, "queue subscribe %s %s --filter {\"kind\":[\"%d\"]}",
+                                     queue, topic, __builtin_ctz(kinds));
+    }
+}
+
+void feed_workload_shift(struct feed_workload *w)
+{
+    ASSERT(w->period + 1 < PERIODS_MAX);
+    unsigned earlier = w->period_kinds[w->period], kinds = earlier;
+    while (kinds == earlier) kinds = (1U << draw(w, KINDS + 1)) >> 1;
+    for (struct stream *s = w->streams; s < w->streams + w->streams_n; s++)
+        s->periods[w->period].end = kafka_writer_acked(s->writer);
+    for (size_t i = 0; i < sizeof topics / sizeof *topics; i++)
+        shift_subscription(w, topics[i], kinds);
+    w->period_kinds[++w->period] = kinds;
+    for (struct stream *s = w->streams; s < w->streams + w->streams_n; s++) {
+        s->periods[w->period].first = kafka_writer_written(s->writer);
+        s->periods[w->period].end = UINT64_MAX;
+    }
+}
+
 struct feed_workload *feed_workload_new(struct flotilla *f, const char *topic_config)
 {
     struct feed_workload *w = calloc(1, sizeof *w);
@@ -149,11 +195,14 @@ struct feed_workload *feed_workload_new(struct flotilla *f, const char *topic_co
         "topic create " FEED_NEWS " --partitions 1 --wait --config " SNS_SETTING_CREATED
         "=1 --config retention.ms=1000 --config segment.ms=1000%s",
         topic_config);
-    for (enum queue q = ALL; q <= FULL; q++)
+    for (enum queue q = ALL; q <= SHIFTING; q++)
         RUN(w,
             "topic create %s --partitions 1 --wait --config " TOPIC_QUEUE_GROUP
             "=%s.sqs --config " TOPIC_QUEUE_RETENTION "=true --config retention.bytes=%d%s",
             feed_queue_names[q], feed_queue_names[q], q == FULL ? 1 : -1, topic_config);
+    RUN(w, "topic create %s --partitions 1 --wait --config " STAGING_DELIVER_TO "=%s",
+        feed_queue_names[SHIFTING + 1], feed_queue_names[SHIFTING]);
+    RUN(w, "topic config %s --set " SQS_SETTING_DELAY "=%d", feed_queue_names[SHIFTING], DELAY_MS);
     for (enum queue q = ALL; q <= FULL; q++)
         if (q != LATE) subscribe(w, q);
     start_writers(w);
@@ -162,6 +211,7 @@ struct feed_workload *feed_workload_new(struct flotilla *f, const char *topic_co
     subscribe(w, LATE);
     for (struct stream *s = w->streams; s < w->streams + w->streams_n; s++)
         s->written_before_late = kafka_writer_written(s->writer);
+    feed_workload_shift(w);
     resubscribe(w);
     return w;
 }
@@ -286,14 +336,66 @@ static void check_stalled_subscription(struct feed_workload *w)
         FAIL(w, "F5: subscribing again has moved the start offset from %" PRId64, offset);
 }
 
+enum delivery { FORBIDDEN, OPTIONAL, REQUIRED };
+
+static enum delivery shifting_delivery(const struct feed_workload *w, const struct stream *s,
+                                       uint64_t n)
+{
+    for (size_t i = 0; i <= w->period; i++)
+        if (n >= s->periods[i].first && n < s->periods[i].end)
+            return (w->period_kinds[i] >> n % KINDS & 1) != 0 ? REQUIRED : FORBIDDEN;
+    return OPTIONAL;
+}
+
+/* Delayed messages have no order. Returns the first required value that the queue lacks, or UINT64_MAX. */
+static uint64_t check_shifting_stream(struct feed_workload *w, const struct consumed_log *log,
+                                      size_t i)
+{
+    const struct stream *s = &w->streams[i];
+    uint64_t written = kafka_writer_written(s->writer), missing = 0;
+    bool *has = calloc(written + 1, sizeof *has);
+    ASSERT(has != NULL);
+    for (size_t k = 0; k < log->records.n; k++) {
+        const char *value = log->records.at[k].value;
+        uint64_t n = strtoull(value + 2, NULL, 10);
+        if ((size_t)(value[0] - 'a') != i) continue;
+        if (n >= written || (!w->may_repeat && shifting_delivery(w, s, n) == FORBIDDEN))
+            FAIL(w, "F7: the queue has %s, which the filter of its time excludes", value);
+        if (has[n] && !w->may_repeat) FAIL(w, "F2: the delayed queue has %s twice", value);
+        has[n] = true;
+    }
+    while (missing < written && (has[missing] || shifting_delivery(w, s, missing) != REQUIRED))
+        missing++;
+    free(has);
+    return missing < written ? missing : UINT64_MAX;
+}
+
+static void await_shifting_queue(struct feed_workload *w)
+{
+    uint64_t end_ms = sim_now_ms(flotilla_sim(w->f)) + PATIENCE_MS;
+    for (size_t i = 0; i < w->streams_n;) {
+        uint64_t missing = UINT64_MAX;
+        struct consumed_log log =
+            consumed_log_read(w->client, feed_queue_names[SHIFTING], 0, ISOLATION_UNCOMMITTED);
+        while (i < w->streams_n && (missing = check_shifting_stream(w, &log, i)) == UINT64_MAX) i++;
+        consumed_log_close(&log);
+        if (missing != UINT64_MAX && sim_now_ms(flotilla_sim(w->f)) > end_ms)
+            FAIL(w, "F7: the queue lacks %c/%" PRIu64 ", which matched the filter of its time",
+                 (int)('a' + i), missing);
+        if (missing != UINT64_MAX) flotilla_run(w->f, DELAY_MS);
+    }
+}
+
 uint64_t feed_workload_judge(struct feed_workload *w)
 {
+    feed_workload_shift(w);
     if (kafka_grow_topic(w->client, FEED_EVENTS, 3, PATIENCE_MS, NULL) != 0)
         FAIL(w, "the topic gets no further partition");
     add_writer(w, FEED_EVENTS, 2);
     if (!kafka_writer_run(w->streams[w->streams_n - 1].writer, 10, PATIENCE_MS))
         FAIL(w, "F3: a writer makes no progress");
     feed_workload_pause(w);
+    await_shifting_queue(w);
     uint64_t messages = 0;
     for (enum queue q = ALL; q < FULL; q++) messages += await_queue(w, q, "F3");
     check_stalled_subscription(w);

@@ -1,8 +1,8 @@
 /* A workload of subscriptions for a simulated cluster, with the checkers of the invariants that
  * feed_workload.c lists. Its model is the sequence of values that each writer has sent.
  *
- * An ordinary topic and an SNS topic feed four queues with different filters. One of them is full until
- * the judge makes room. Meanwhile an application keeps subscribing again. Every function runs the
+ * An ordinary topic and an SNS topic feed five queues with different filters. One of them is full until
+ * the judge makes room, and one has a delay and changes its subscriptions. Meanwhile an application keeps subscribing again. Every function runs the
  * world, and a broken invariant ends the test. */
 #ifndef FLOTILLA_TESTS_SIM_CLUSTER_FEED_WORKLOAD_H
 #define FLOTILLA_TESTS_SIM_CLUSTER_FEED_WORKLOAD_H
@@ -12,7 +12,7 @@
 #define FEED_EVENTS "feed-events"
 #define FEED_NEWS "feed-news.sns"
 
-enum { FEED_QUEUES = 4 };
+enum { FEED_QUEUES = 6 }; /* with one staging topic */
 extern const char *const feed_queue_names[FEED_QUEUES];
 
 struct feed_workload;
@@ -20,6 +20,8 @@ struct feed_workload;
 /* Creates the topics and the queues, subscribes, and starts the writers. `topic_config` has further
  * options of `topic create`, each after a space. */
 struct feed_workload *feed_workload_new(struct flotilla *f, const char *topic_config);
+/* Gives one queue another filter, or unsubscribes it, while the writers go on. */
+void feed_workload_shift(struct feed_workload *w);
 /* Stops the clients, and waits until all their values are acknowledged. */
 void feed_workload_pause(struct feed_workload *w);
 /* After a pause: starts new clients in that cluster. */

@@ -29,7 +29,7 @@ TEST(subscriptions_keep_their_guarantees_under_all_faults)
     sim_for_seeds(1, 2, one_storm, NULL);
 }
 
-static void kill_some_leaders(struct flotilla *f, int rounds)
+static void kill_some_leaders(struct feed_workload *w, struct flotilla *f, int rounds)
 {
     const char *const topics[] = { FEED_NEWS, feed_queue_names[0], FEED_EVENTS };
     for (int round = 0; round < rounds; round++) {
@@ -38,6 +38,7 @@ static void kill_some_leaders(struct flotilla *f, int rounds)
         if (leader == 0) continue;
         flotilla_kill(f, BROKER(leader), SIM_POWER_LOSS);
         flotilla_start(f, BROKER(leader));
+        feed_workload_shift(w);
     }
     flotilla_settle(f, PATIENCE_MS);
 }
@@ -48,7 +49,7 @@ static void kill_leaders(void *arg, uint64_t seed)
     flotilla_start_all(f);
     flotilla_settle(f, PATIENCE_MS);
     struct feed_workload *w = feed_workload_new(f, "");
-    kill_some_leaders(f, 12);
+    kill_some_leaders(w, f, 12);
     assert_true(feed_workload_judge(w) > 500);
     feed_workload_free(w);
     flotilla_free(f);
@@ -71,7 +72,7 @@ static void switch_clusters(void *with_failover, uint64_t seed)
     mirror_story_begin(seed, &three_brokers, &three_brokers);
     struct feed_workload *w = feed_workload_new(PRIMARY->f, "");
     require(STANDBY, CREATE_STANDBY);
-    kill_some_leaders(PRIMARY->f, 2);
+    kill_some_leaders(w, PRIMARY->f, 2);
     feed_workload_pause(w);
     if (with_failover != NULL) {
         /* A failover loses what is not copied. */
@@ -83,7 +84,7 @@ static void switch_clusters(void *with_failover, uint64_t seed)
     } else {
         require(STANDBY, PROMOTE);
         feed_workload_resume(w, STANDBY->f, FEED_MOVE_PLANNED);
-        kill_some_leaders(STANDBY->f, 2);
+        kill_some_leaders(w, STANDBY->f, 2);
         feed_workload_pause(w);
         require(STANDBY, RETURN);
         feed_workload_resume(w, PRIMARY->f, FEED_MOVE_PLANNED);

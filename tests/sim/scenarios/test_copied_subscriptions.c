@@ -122,6 +122,37 @@ TEST(failover_delivers_the_records_whose_delivery_was_not_copied)
     expect_jobs_up_to(TARGET, "jobs", 20);
 }
 
+TEST(failover_before_any_progress_is_copied_delivers_nothing_that_precedes_the_subscription)
+{
+    mirror_story_begin(1, NULL, NULL);
+    fill(SOURCE, "other", 1);
+    run_at(TARGET, CREATE_MIRROR);
+    steer(ALTER_MIRROR_ACTION_PAUSE, "other");
+    flotilla_run(TARGET->f, 3000);
+    /* Progress is copied only after all records that precede it. */
+    EVENTUALLY(blocking_produce_values(SOURCE->client, "other", 0, 1, 1) == 0);
+    subscribe_jobs(SOURCE, "");
+    EVENTUALLY(is_subscribed_here("jobs"));
+    await_records(TARGET, "orders", 10);
+    await_records(TARGET, "jobs", 5);
+    kill_all(SOURCE);
+    run_at(TARGET, "mirror failover m" PATIENTLY);
+    publish_orders(TARGET, 10, 5);
+    flotilla_run(TARGET->f, 20000);
+    struct consumed_log log = consumed_log_read(TARGET->client, "jobs", 0, ISOLATION_COMMITTED);
+    for (size_t i = 0; i < log.records.n; i++) assert_true(number_of(&log.records.at[i]) >= 5);
+    assert_int_equal(number_of(&log.records.at[log.records.n - 1]), 14);
+    consumed_log_close(&log);
+}
+
+TEST(mirror_that_excludes_all_groups_still_copies_the_progress)
+{
+    mirror_subscription(" --exclude-group *");
+    run_at(TARGET, "mirror promote m --wait" PATIENTLY);
+    publish_orders(TARGET, 10, 5);
+    expect_jobs_up_to(TARGET, "jobs", 15);
+}
+
 TEST(neither_end_is_switched_alone)
 {
     mirror_subscription("");

@@ -2,6 +2,7 @@
  * those of cluster/feed_workload.c. */
 #include "broker/share/share_impl.h"
 #include "common/config/sqs_queue.h"
+#include "common/config/staging_topic.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/share_admin.h"
 #include "tests/sim/cluster/staging_client.h"
@@ -147,7 +148,7 @@ TEST(a_subscription_does_not_make_a_new_share_group_skip_records)
     assert_int_equal(reply.start_offset, 0);
 }
 
-TEST(a_reset_of_the_feed_group_forwards_the_records_again)
+TEST(a_reset_of_the_feed_group_forwards_the_records_since_the_subscription_again)
 {
     begin_scene();
     publish("t", "a");
@@ -155,12 +156,22 @@ TEST(a_reset_of_the_feed_group_forwards_the_records_again)
     publish("t", "b");
     expect_values("q", "b");
     RUN("group reset q.sqs-feed t --to earliest --yes");
-    expect_values("q", "bab");
+    expect_values("q", "bb");
+}
+
+TEST(a_subscription_that_a_kafka_client_writes_starts_at_the_end)
+{
+    begin_scene();
+    publish("t", "a");
+    RUN("topic config q --set " TOPIC_QUEUE_SUBSCRIPTIONS "=t");
+    expect_values("q", "");
+    publish("t", "b");
+    expect_values("q", "b");
 }
 
 /* ---- what is forwarded ---- */
 
-TEST(compressed_records_are_filtered_by_their_body_and_a_large_one_becomes_a_notice)
+TEST(compressed_records_are_filtered_by_their_body_and_a_large_one_arrives_whole)
 {
     begin_scene();
     RUN("topic config t --set compression.type=zstd");
@@ -171,27 +182,71 @@ TEST(compressed_records_are_filtered_by_their_body_and_a_large_one_becomes_a_not
     for (size_t i = 0; i < sizeof bodies / sizeof *bodies; i++)
         staged_send(HERE->client, "t", (struct staged_record){ .value = bodies[i] });
     assert_string_equal(sqs_work(HERE, "q", SQS_FINISHED), "{\"n\":2}");
-    assert_non_null(strstr(sqs_work(HERE, "q", SQS_FINISHED), "topic=t partition=0 offset=3"));
+    assert_string_equal(sqs_work(HERE, "q", SQS_FINISHED), bodies[3]);
     assert_string_equal(sqs_work(HERE, "q", SQS_FINISHED), "{\"n\":4}");
 }
 
-TEST(a_queue_delays_forwarded_messages_also_across_a_restart)
+static void set_delay(int seconds)
+{
+    json_decref(sqs_ask(HERE, "SetQueueAttributes", "q",
+                        TEXT(",\"Attributes\":{\"DelaySeconds\":\"%d\"}", seconds)));
+}
+
+static void expect_delayed(const char *count)
+{
+    flotilla_run(HERE->f, FORWARD_MS);
+    json_t *response = sqs_ask(HERE, "GetQueueAttributes", "q", ",\"AttributeNames\":[\"All\"]");
+    assert_string_equal(json_string_value(json_object_get(json_object_get(response, "Attributes"),
+                                                          "ApproximateNumberOfMessagesDelayed")),
+                        count);
+    json_decref(response);
+}
+
+TEST(a_queue_delays_forwarded_messages_whatever_becomes_of_their_topic)
 {
     begin_scene();
-    json_decref(
-        sqs_ask(HERE, "SetQueueAttributes", "q", ",\"Attributes\":{\"DelaySeconds\":\"30\"}"));
-    RUN("topic config t --set message.timestamp.type=LogAppendTime");
+    set_delay(30);
+    RUN("topic config t --set retention.ms=1000 --set segment.ms=1000 --set compression.type=zstd");
     RUN("queue subscribe q t");
     uint64_t began_ms = now_ms();
     publish("t", "a");
     flotilla_run(HERE->f, 10000);
     publish("t", "b");
+    RUN("queue unsubscribe q t --yes");
     restart_broker(NULL);
+    expect_delayed("2");
     flotilla_run(HERE->f, began_ms + 25000 - now_ms());
     expect_values("q", "");
     expect_values("q", "a");
-    flotilla_run(HERE->f, 7000);
+    flotilla_run(HERE->f, 8000);
     expect_values("q", "ab");
+}
+
+TEST(a_purge_removes_the_forwarded_messages_that_are_delayed)
+{
+    begin_scene();
+    set_delay(10);
+    RUN("queue subscribe q t");
+    publish("t", "a");
+    expect_delayed("1");
+    sqs_do(HERE, "PurgeQueue", "q");
+    publish("t", "b");
+    flotilla_run(HERE->f, 10000);
+    expect_values("q", "b");
+}
+
+TEST(the_headers_of_a_publisher_neither_change_the_delay_nor_stall_the_subscription)
+{
+    begin_scene();
+    set_delay(10);
+    RUN("queue subscribe q t");
+    staged_send(HERE->client, "t",
+                (struct staged_record){
+                    .value = "a",
+                    .headers = { { HEADER_HALF, "g" }, { "Flotilla_delay_ms", "1" } } });
+    expect_delayed("1");
+    flotilla_run(HERE->f, 10000);
+    expect_values("q", "a");
 }
 
 TEST(a_fifo_queue_orders_forwarded_records_by_their_key)
@@ -214,6 +269,47 @@ static void fill_queue(const char *queue)
 {
     RUN("topic config %s --set retention.bytes=1", queue);
     sqs_send(HERE, queue, "_");
+}
+
+TEST(an_open_intent_is_not_repeated_when_its_queue_gets_a_delay)
+{
+    begin_scene();
+    RUN("queue subscribe q t");
+    fill_queue("q");
+    publish("t", "a");
+    flotilla_run(HERE->f, FORWARD_MS);
+    set_delay(1);
+    restart_broker(NULL);
+    publish("t", "b");
+    flotilla_run(HERE->f, FORWARD_MS);
+    RUN("topic config q --set retention.bytes=-1");
+    flotilla_run(HERE->f, FORWARD_MS);
+    expect_values("q", "_ab");
+}
+
+static void expect_refusal_while_stalled(const char *command)
+{
+    if (operator_runs(&op, "%s", command) == 0) fail_msg("%s drops the backlog", command);
+    assert_non_null(strstr(op.error, "stalled 2 records behind"));
+}
+
+TEST(a_stalled_subscription_neither_changes_nor_ends_until_its_backlog_is_sent_or_skipped)
+{
+    begin_scene();
+    RUN("queue subscribe q t --filter {\"kind\":[\"a\"]}");
+    fill_queue("q");
+    publish("t", "aa");
+    expect_refusal_while_stalled("queue subscribe q t --filter {\"kind\":[\"b\"]}");
+    expect_refusal_while_stalled("queue unsubscribe q t --yes");
+    RUN("topic config q --set retention.bytes=-1");
+    RUN("queue subscribe q t --filter {\"kind\":[\"b\"]}");
+    assert_string_equal(values_of("q"), "_aa");
+    RUN("topic config q --set retention.bytes=1");
+    flotilla_run(HERE->f, FORWARD_MS);
+    publish("t", "bb");
+    expect_refusal_while_stalled("queue unsubscribe q t --yes");
+    RUN("group reset q.sqs-feed t --to end --yes");
+    RUN("queue unsubscribe q t --yes");
 }
 
 TEST(more_full_queues_than_ordinary_intents_delay_no_other_and_survive_a_restart)
@@ -283,7 +379,7 @@ TEST(an_sns_topic_deletes_its_records_only_when_they_are_forwarded)
     EVENTUALLY(blocking_log_start(HERE->client, "n.sns", 0) == 2);
 }
 
-TEST(a_subscription_that_waited_passes_the_holes_of_a_compacted_topic)
+TEST(compaction_waits_for_a_subscription)
 {
     begin_scene();
     assert_int_equal(kafka_create_compacted(HERE->client, "c", PATIENCE_MS, NULL), 0);
@@ -295,10 +391,13 @@ TEST(a_subscription_that_waited_passes_the_holes_of_a_compacted_topic)
                     (struct staged_record){ TEXT("%c", pair[0]), .value = TEXT("%c", pair[1]) });
         flotilla_run(HERE->f, 2000);
     }
-    EVENTUALLY(strcmp(values_of("c"), "bde") == 0);
+    flotilla_run(HERE->f, 60000);
     restart_broker(NULL);
     RUN("topic config q --set retention.bytes=-1");
-    expect_values("q", "_bde");
+    expect_values("q", "_abcde");
+    EVENTUALLY(strcmp(values_of("c"), "bde") == 0);
+    RUN("group reset q.sqs-feed c --to earliest --yes");
+    expect_values("q", "_abcdebde");
 }
 
 /* F4. The operator owns both subscriptions, and stays a super user only at the controller. */

@@ -167,3 +167,63 @@ TEST(a_broker_that_still_shows_an_ended_subscription_does_not_confirm_it)
     assert_int_equal(take_next("all.fifo"), 7);
     end_sns();
 }
+
+static const char *form_with_arn(const char *action, const char *arn)
+{
+    return arena_printf(&sns_arena, SNS_FORM "%s&SubscriptionArn=%s", action, arn);
+}
+
+TEST(a_broker_that_lacks_a_new_subscription_does_not_report_its_end)
+{
+    begin_sns(1);
+    struct flotilla *f = sns_cluster.f;
+    retry_form(1, SUBSCRIBE_RAW "odd.fifo");
+    flotilla_settle(f, 60000);
+    int coordinator = flotilla_partition_leader(f, "__consumer_offsets", 0), stale = 1;
+    while (stale == coordinator || stale == flotilla_partition_leader(f, "t.fifo.sns", 0)) stale++;
+    sim_cut(flotilla_process(f, CONTROLLER(1)), flotilla_process(f, BROKER(stale)), SIM_ONE_WAY);
+    const char *arn =
+        element_of(retry_form(coordinator, SUBSCRIBE_RAW "all.fifo"), "<SubscriptionArn>");
+    struct sim_http *h = start_form(stale, form_with_arn("Unsubscribe", arn));
+    flotilla_run(f, 1000);
+    sim_heal_all(flotilla_sim(f));
+    if (finish_form(h) == NULL) retry_form(stale, form_with_arn("Unsubscribe", arn));
+    retry_form(0, publication(7));
+    assert_int_equal(take_next("odd.fifo"), 7);
+    assert_int_equal(take_next("all.fifo"), -1);
+    end_sns();
+}
+
+/* The queue's leader dies before the publication, so the message still waits when the call arrives. */
+static void publish_and_call(int number, const char *form)
+{
+    int victim = BROKER(flotilla_partition_leader(sns_cluster.f, "all.fifo", 0));
+    flotilla_kill(sns_cluster.f, victim, SIM_POWER_LOSS);
+    int broker = victim == BROKER(1) ? 2 : 1;
+    retry_form(broker, publication(number));
+    retry_form(broker, publication(number + 2));
+    retry_form(broker, form);
+    flotilla_start(sns_cluster.f, victim);
+    flotilla_settle(sns_cluster.f, 60000);
+}
+
+static void change_and_end(void *unused, uint64_t seed)
+{
+    begin_sns(seed);
+    const char *arn = element_of(retry_form(0, SUBSCRIBE_RAW "all.fifo"), "<SubscriptionArn>");
+    publish_and_call(0, form_with_arn("SetSubscriptionAttributes&AttributeName=FilterPolicy&"
+                                      "AttributeValue={\"odd\":[1]}",
+                                      arn));
+    publish_and_call(1, form_with_arn("Unsubscribe", arn));
+    retry_form(0, SUBSCRIBE_RAW "all.fifo");
+    publish_and_call(4, SNS_FORM "DeleteTopic");
+    static const int expected[] = { 0, 2, 1, 3, 4, 6, -1 };
+    for (size_t i = 0; i < sizeof expected / sizeof *expected; i++)
+        assert_int_equal(take_next("all.fifo"), expected[i]);
+    end_sns();
+}
+
+TEST(what_was_published_before_a_new_filter_or_the_end_reaches_the_queue)
+{
+    sim_for_seeds(1, 3, change_and_end, NULL);
+}

@@ -17,8 +17,13 @@ int run_queue_subscribe(struct cli *cli, const struct args *args)
     const struct subscription *stored = subscriptions_find(&all, slice_of_text(topic));
     struct subscription_change change = subscription_change_of(args, stored);
     change.must_exist = stored != NULL;
-    failed = args_is_dry_run(args) ? subscription_check(cli, queue, &change)
-                                   : subscription_apply(cli, b, queue, &change);
+    bool must_wait = stored != NULL &&
+                     (subscription_differences(stored, &change.to) & SUBSCRIPTION_CONTENT) != 0;
+    if (must_wait || args_is_dry_run(args)) failed = subscription_check(cli, queue, &change);
+    if (failed == CLI_DONE && !args_is_dry_run(args)) {
+        if (must_wait) failed = subscription_await(cli, b, queue, topic);
+        if (failed == CLI_DONE) failed = subscription_apply(cli, b, queue, &change);
+    }
     if (failed != CLI_DONE) return failed;
 
     bool is_changed = stored == NULL || subscription_differences(stored, &change.to) != 0;
@@ -49,7 +54,7 @@ static void warn_of_backlog(struct cli *cli, struct brokers *b, const char *queu
     if (lag > 0)
         cli_warn(cli,
                  "the subscription is %" JSON_INTEGER_FORMAT
-                 " record%s behind; the queue will not get those that match",
+                 " record%s behind; it ends only after it has caught up",
                  lag, lag == 1 ? "" : "s");
 }
 
@@ -73,7 +78,9 @@ int run_queue_unsubscribe(struct cli *cli, const struct args *args)
         if (!confirm_for_topics(cli, args->positionals, 2, "Unsubscribe queue %s from topic %s?",
                                 queue, topic))
             return CLI_FAILED;
-        failed = subscription_remove(cli, b, queue, slice_of_text(topic), false);
+        failed = subscription_await(cli, b, queue, topic);
+        if (failed == CLI_DONE)
+            failed = subscription_remove(cli, b, queue, slice_of_text(topic), false);
         if (failed != CLI_DONE) return failed;
     }
     json_t *tree = json_pack("{s:s, s:s}", "queue", queue, "topic", topic);
