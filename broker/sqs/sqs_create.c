@@ -19,6 +19,9 @@
 #include "common/config/staging_topic.h"
 #include "proto/queue_cause.h"
 
+static_assert(SQS_RECORD_BATCH_BYTES_MAX == SQS_QUEUE_MAX_MESSAGE_BYTES,
+              "flotilla export omits the value that every new queue has");
+
 enum {
     TIMEOUT_MS = 20000,
     POLL_MS = 10,

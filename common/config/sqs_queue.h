@@ -6,6 +6,9 @@
 
 #include "common/base/queue_names.h"
 
+/* The max.message.bytes of a new queue's topic. */
+#define SQS_QUEUE_MAX_MESSAGE_BYTES 1179648
+
 #define SQS_SETTING_PREFIX "flotilla.queue.sqs."
 #define SQS_SETTING_CONTENT_DEDUP SQS_SETTING_PREFIX "content.deduplication"
 #define SQS_SETTING_CREATED SQS_SETTING_PREFIX "created.ms"

@@ -164,7 +164,8 @@ bool confirm_for_topics(struct cli *cli, const char *const *topics, size_t n,
 
 void dry_run_remind(struct cli *cli, const char *what_is_unchanged)
 {
-    if (cli->opts->relay == NULL) cli_warn(cli, "dry run: %s", what_is_unchanged);
+    if (cli->opts->relay == NULL && cli->step == NULL)
+        cli_warn(cli, "dry run: %s", what_is_unchanged);
 }
 
 int dry_run_done(struct cli *cli, json_t *take_tree, const char *action_format, ...)

@@ -112,6 +112,16 @@ bool topic_status_is_restricted(const struct cli *cli)
     return cli->brokers != NULL && brokers_deny_cluster(cli->brokers);
 }
 
+bool topic_status_of_controllers(struct cli *cli, const struct string_array *topics,
+                                 struct cluster_status_response *out)
+{
+    struct err err;
+    return cli_controllers(cli) != NULL && !topic_status_is_restricted(cli) &&
+           admin_cluster_status(cli_controllers(cli), topics, CONTROLLERS_MS, &cli->arena, out,
+                                &err) == STATUS_OK &&
+           out->error_code == 0;
+}
+
 int topic_status_id(struct cli *cli, const char *topic, struct uuid *out)
 {
     struct slice name = slice_of_text(topic);

@@ -26,6 +26,10 @@ int topic_status_get(struct cli *cli, const char *topic, struct topic_status *ou
 enum status topic_status_of_broker(struct cli *cli, const char *topic, uint64_t timeout_ms,
                                    struct arena *a, struct cluster_status_response *out,
                                    struct err *err);
+/* Only what the controllers know, which includes the topics that the user may not describe. `topics` is
+ * NULL for all. It prints nothing, and returns false without a response or Describe on the cluster. */
+bool topic_status_of_controllers(struct cli *cli, const struct string_array *topics,
+                                 struct cluster_status_response *out);
 /* Sets *out to the id of the topic that has this name, or to zero if there is none or the user may not
  * describe it. It asks a broker, or else the controllers. Returns an enum cli_exit. */
 int topic_status_id(struct cli *cli, const char *topic, struct uuid *out);

@@ -7,6 +7,7 @@
 #include "common/base/assert.h"
 #include "controller/cli/commands/cluster_file/compare.h"
 #include "controller/cli/commands/cluster_file/file_reader.h"
+#include "controller/cli/commands/cluster_file/plan_outcome.h"
 #include "controller/cli/commands/cluster_file/plan_run.h"
 #include "controller/cli/commands/cluster_file/plan_view.h"
 #include "controller/cli/commands/security/acl_commands.h"
@@ -78,7 +79,8 @@ static int make_plan(struct cli *cli, struct session *s, enum plan_purpose purpo
                                                  .schema_checks = schema_checks,
                                                  .prunes = args_has(cli->args, "prune"),
                                                  .sets_passwords =
-                                                     args_has(cli->args, "set-passwords") },
+                                                     args_has(cli->args, "set-passwords"),
+                                                 .is_review = purpose == PLAN_TO_SHOW },
                         &s->plan);
     json_decref(schema_checks);
     if (failed != CLI_DONE) return failed;
@@ -87,19 +89,37 @@ static int make_plan(struct cli *cli, struct session *s, enum plan_purpose purpo
         return CLI_USAGE;
     }
     /* A restoring cluster refuses every dry run. */
-    return s->live.restore == NULL ? plan_check(cli, &s->plan, purpose) : CLI_DONE;
+    failed = s->live.restore == NULL ? plan_check(cli, &s->plan, purpose) : CLI_DONE;
+    if (failed == CLI_DONE && s->plan.remarks[REMARK_ERROR].n == 0)
+        plan_outcome_check(cli, &s->files, &s->plan);
+    plan_list_spent_accepts(&s->plan, &s->files);
+    return failed;
+}
+
+/* An Allow in the plan may be the one that reveals an unknown object, and the unknown blocks it. */
+static void advise_on_unknowns(struct cli *cli, const struct plan *plan)
+{
+    bool adds_allows = false;
+    for (size_t i = 0; i < plan->steps.n; i++)
+        adds_allows |= plan->steps.at[i].phase == PHASE_ADD_ALLOWS;
+    if (adds_allows)
+        cli_fail(cli, CLI_FAILED,
+                 "if the files' own ACLs grant the missing permission, apply those first, in a "
+                 "file without the unknown objects");
 }
 
 static int judge(struct cli *cli, const struct plan *plan)
 {
-    size_t differences_n =
-        plan->steps.n + plan->remarks[REMARK_MISMATCH].n + plan->remarks[REMARK_UNKNOWN].n;
+    size_t differences_n = plan->steps.n + plan->remarks[REMARK_MISMATCH].n;
     if (plan->remarks[REMARK_ERROR].n > 0 || plan_count_blocked(plan) > 0)
         return cli_fail(cli, CLI_FAILED, "flotilla apply would refuse this plan");
+    if (plan->remarks[REMARK_UNKNOWN].n > 0) {
+        advise_on_unknowns(cli, plan);
+        return cli_fail(cli, CLI_FAILED,
+                        "the plan may be incomplete, so flotilla apply would refuse it");
+    }
     if (args_has(cli->args, "check") && differences_n > 0)
-        return cli_fail(cli, CLI_FAILED, "the cluster %s the files",
-                        differences_n > plan->remarks[REMARK_UNKNOWN].n ? "differs from"
-                                                                        : "may differ from");
+        return cli_fail(cli, CLI_FAILED, "the cluster differs from the files");
     return CLI_DONE;
 }
 
@@ -108,8 +128,10 @@ static int apply(struct cli *cli, struct plan *plan)
     if (plan->remarks[REMARK_ERROR].n > 0)
         return cli_fail(cli, CLI_FAILED, "nothing was changed, because a step would fail");
     report(cli, plan, REMARK_UNKNOWN, "");
-    if (plan->remarks[REMARK_UNKNOWN].n > 0)
+    if (plan->remarks[REMARK_UNKNOWN].n > 0) {
+        advise_on_unknowns(cli, plan);
         return cli_fail(cli, CLI_FAILED, "nothing was changed, because the plan may be incomplete");
+    }
     report(cli, plan, REMARK_MISMATCH, "warning: ");
     int failed = plan_apply(cli, plan);
     size_t done_n = 0;

@@ -105,8 +105,9 @@ void comparer_note_owner(struct comparer *c, struct plan_step *step, const char 
         plan_printf(c->plan,
                     "%s becomes the owner of this path, and must keep Read on %s and Write "
                     "on %s",
-                    live->caller != NULL ? live->caller : "the user who applies this", source,
-                    destination));
+                    live->caller != NULL && !c->in->is_review ? live->caller
+                                                              : "the user who applies this",
+                    source, destination));
 }
 
 /* ---- the whole ---- */
@@ -197,6 +198,5 @@ void compare_cluster(const struct compare_input *in, struct plan *out)
         list_undeclared(&c);
         plan_sort(out);
     }
-    ARRAY_FREE(&c.risky_defaults);
     free(c.args);
 }

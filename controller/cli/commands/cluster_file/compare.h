@@ -19,6 +19,7 @@ struct compare_input {
      * command gave no verdict, the row has only "failure", and "is_mistake" if the file is the cause. */
     const json_t *schema_checks;
     bool prunes, sets_passwords;
+    bool is_review; /* another user may apply the plan */
 };
 
 /* `out` is initialized and empty. */

@@ -10,8 +10,6 @@
 struct comparer {
     const struct compare_input *in;
     struct plan *plan;
-    /* The topic settings whose default the plan changes in a way that may lose records. */
-    ARRAY_OF(const char *) risky_defaults;
     bool changes_defaults;
     bool admits_acls; /* a step makes the cluster accept ACLs */
     /* private */

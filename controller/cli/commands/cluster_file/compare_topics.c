@@ -84,12 +84,7 @@ void compare_cluster_settings(struct comparer *c)
             if (!table_has(wanted, name) && strcmp(name, RETENTION_PAUSED_ROW) != 0)
                 edits_unset(&e, name, json_string_value(value), table_has(previous, name));
         }
-        const struct plan_step *step = edits_end(&e, PHASE_CLUSTER);
-        c->changes_defaults = step != NULL;
-        for (size_t i = 0; step != NULL && i < step->changes.n; i++)
-            if (step->changes.at[i].may_lose)
-                ARRAY_APPEND(&c->risky_defaults,
-                             topic_option_of_broker(slice_of_text(step->changes.at[i].key))->name);
+        c->changes_defaults = edits_end(&e, PHASE_CLUSTER) != NULL;
         compare_authorization(c, d, live);
         json_decref(has);
         json_decref(previous);
@@ -254,10 +249,6 @@ static void compare_settings(struct comparer *c, const struct declaration *d, js
         step->depends = comparer_creates_topic(c, checks);
         comparer_note_owner(c, step, d->name, checks);
     }
-    bool is_shielded = true;
-    for (size_t i = 0; i < c->risky_defaults.n; i++)
-        is_shielded &= table_has(wanted, c->risky_defaults.at[i]);
-    if (step != NULL && is_shielded) table_put(c->plan->shielded_topics, d->name, "");
     json_decref(previous);
 }
 

@@ -43,5 +43,8 @@ const struct option *cluster_file_option(const struct command_group *groups,
  * long. */
 enum status cluster_file_password(struct cli *cli, const struct declaration *user, char *out,
                                   size_t out_bytes, struct err *err);
+/* The user's password-env or password-file, or NULL with the reason. */
+const struct declared_value *cluster_file_password_source(const struct declaration *user,
+                                                          struct err *err);
 
 #endif

@@ -30,8 +30,12 @@ static bool read_file(struct cli *cli, const char *path, size_t *left_bytes, str
     int error = fd < 0 ? errno : read_to_end(fd, *left_bytes, &content);
     if (!is_input && fd >= 0) close(fd);
     out->path = is_input ? "standard input" : path;
-    if (error == 0) {
-        out->bytes = arena_slice(arena, slice_of(content.n > 0 ? content.at : "", content.n));
+    /* A failed program before this one leaves such a file, and --prune would act on it. */
+    bool is_blank = content.n == 0 || strspn(content.at, " \t\r\n") == content.n;
+    if (error == 0 && is_blank) {
+        err_set(err, "%s is empty; to declare nothing, write {}", out->path);
+    } else if (error == 0) {
+        out->bytes = arena_slice(arena, slice_of(content.at, content.n));
         *left_bytes -= content.n;
     } else if (error == EFBIG) {
         err_set(err, "%s: the files together are larger than the limit of %d MiB", out->path,
@@ -40,7 +44,7 @@ static bool read_file(struct cli *cli, const char *path, size_t *left_bytes, str
         err_set(err, "cannot read %s: %s", out->path, strerror(error));
     }
     text_close(&content);
-    return error == 0;
+    return error == 0 && !is_blank;
 }
 
 enum status cluster_files_read(struct cli *cli, const struct command_group *groups,
@@ -71,17 +75,23 @@ static bool take_password(const char *secret, const char *source, char *out, siz
     return false;
 }
 
+const struct declared_value *cluster_file_password_source(const struct declaration *user,
+                                                          struct err *err)
+{
+    const struct declared_value *source = declared_find(&user->options, "password-env");
+    if (source == NULL) source = declared_find(&user->options, "password-file");
+    if (source == NULL)
+        err_set(err, "%s:%u: user %s needs password-env or password-file", user->place.file,
+                user->place.line, user->name);
+    return source;
+}
+
 enum status cluster_file_password(struct cli *cli, const struct declaration *user, char *out,
                                   size_t out_bytes, struct err *err)
 {
     const struct declared_value *variable = declared_find(&user->options, "password-env");
-    const struct declared_value *source =
-        variable != NULL ? variable : declared_find(&user->options, "password-file");
-    if (source == NULL) {
-        err_set(err, "%s:%u: user %s needs password-env or password-file", user->place.file,
-                user->place.line, user->name);
-        return STATUS_NOT_FOUND;
-    }
+    const struct declared_value *source = cluster_file_password_source(user, err);
+    if (source == NULL) return STATUS_NOT_FOUND;
     struct small_file file = { 0 };
     const char *secret = NULL;
     if (variable != NULL) {

@@ -5,6 +5,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/utf8.h"
+#include "controller/cli/client/admin.h"
 #include "controller/cli/commands/cluster_file/live_reading.h"
 #include "controller/cli/format/escape.h"
 #include "proto/gen/api.h"
@@ -160,6 +161,29 @@ static struct mirror_selection selection_of(struct live_reading *r, struct live_
     return (struct mirror_selection){ patterns, patterns, .excludes = scope.excludes };
 }
 
+/* The brokers tell which cluster this is, but most steps go to the controllers. A denial of this request
+ * makes the activity unknown, which stops a plan too. */
+static int match_controllers(struct live_reading *r)
+{
+    struct cli *cli = r->cli;
+    struct cluster_status_response status;
+    struct err err = { { 0 } };
+    char id[UUID_TEXT_SIZE];
+    if (slice_of_text(cli->cluster.controllers).n == 0 ||
+        slice_of_text(cli->cluster.bootstrap).n == 0)
+        return CLI_DONE;
+    if (cli_controllers(cli) == NULL) return CLI_USAGE;
+    enum status s = admin_cluster_status(cli_controllers(cli), &(struct string_array){ 0 },
+                                         cli->timeout_ms, r->arena, &status, &err);
+    if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);
+    uuid_to_text(status.cluster_id, id);
+    if (status.error_code != 0 || strcmp(id, r->live->cluster_id) == 0) return CLI_DONE;
+    return cli_fail(cli, CLI_USAGE,
+                    "the controllers belong to cluster %s, but the brokers to cluster %s; give "
+                    "only one of --controllers and --bootstrap",
+                    id, r->live->cluster_id);
+}
+
 static int identify_cluster(struct live_reading *r)
 {
     struct api_versions_request request = kafka_features_request();
@@ -171,7 +195,7 @@ static int identify_cluster(struct live_reading *r)
     r->live->is_flotilla = kafka_features_are_flotillas(&r->apis);
     if (r->remote.metadata.cluster_id.n > 0)
         r->live->cluster_id = arena_text(r->arena, r->remote.metadata.cluster_id);
-    return CLI_DONE;
+    return r->files != NULL || r->live->is_flotilla ? match_controllers(r) : CLI_DONE;
 }
 
 int live_cluster_read(struct cli *cli, struct live_scope scope, struct live_cluster *live)

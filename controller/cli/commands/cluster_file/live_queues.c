@@ -77,12 +77,15 @@ void live_declare_queue(struct live_reading *r, const struct topic_settings *top
 }
 
 /* Whether an option expresses the setting, or every new queue has it. */
-static bool is_expressed(const struct source_setting *s)
+static bool is_expressed(struct live_reading *r, const struct source_setting *s)
 {
-    static const char *const implied[] = { "max.message.bytes",       TOPIC_QUEUE_DEDUPLICATE,
-                                           TOPIC_QUEUE_GROUP,         TOPIC_QUEUE_RETENTION,
-                                           TOPIC_QUEUE_SUBSCRIPTIONS, (SQS_SETTING_REDRIVE_ARN) };
+    static const char *const implied[] = { TOPIC_QUEUE_DEDUPLICATE, TOPIC_QUEUE_GROUP,
+                                           TOPIC_QUEUE_RETENTION, TOPIC_QUEUE_SUBSCRIPTIONS,
+                                           (SQS_SETTING_REDRIVE_ARN) };
     const struct topic_option *option = topic_option_find(s->name);
+    if (slice_equal_text(s->name, "max.message.bytes"))
+        return slice_equal_text(s->value,
+                                arena_printf(r->arena, "%d", SQS_QUEUE_MAX_MESSAGE_BYTES));
     for (size_t i = 0; i < sizeof implied / sizeof *implied; i++)
         if (slice_equal_text(s->name, implied[i])) return true;
     for (const struct queue_option *o = queue_options; o < queue_options + QUEUE_OPTIONS; o++)
@@ -99,6 +102,6 @@ void live_remark_queue(struct live_reading *r, const struct topic_settings *topi
         live_cluster_remark(r->live, DECLARED_QUEUE, "%s: it has %u partitions", d->name,
                             partitions);
     for (const struct source_setting *s = topic->at; s < topic->at + topic->n; s++)
-        if (!s->is_inherited && !is_expressed(s))
+        if (!s->is_inherited && !is_expressed(r, s))
             live_put_setting(r, d, s->name, s->value, "no option of a queue sets that");
 }

@@ -8,7 +8,7 @@
 
 void plan_init(struct plan *plan)
 {
-    *plan = (struct plan){ .shielded_topics = json_object() };
+    *plan = (struct plan){ 0 };
     arena_init(&plan->arena, SIZE_MAX / 2);
 }
 
@@ -20,7 +20,6 @@ void plan_close(struct plan *plan)
     }
     ARRAY_FREE(&plan->steps);
     for (size_t kind = 0; kind < REMARK_KINDS_N; kind++) ARRAY_FREE(&plan->remarks[kind]);
-    json_decref(plan->shielded_topics);
     arena_close(&plan->arena);
 }
 
@@ -128,4 +127,57 @@ json_t *plan_step_missing_accepts(const struct plan_step *step)
         json_array_append_new(missing, entry != NULL ? entry : json_string("(not UTF-8)"));
     }
     return missing;
+}
+
+static const char *entry_key(struct plan *plan, const struct declared_value *entry)
+{
+    return plan_printf(plan, "%p", (const void *)entry);
+}
+
+static const char *place_key(struct plan *plan, struct file_place place)
+{
+    return plan_printf(plan, "%s:%u", place.file, place.line);
+}
+
+/* Has a key for each entry that a step uses, and for each place with a remark. The object in such a
+ * place may still need its entries, because it is skipped, unknown or waits for --prune. */
+static json_t *pending_accepts(struct plan *plan)
+{
+    json_t *keys = json_object();
+    for (size_t s = 0; s < plan->steps.n; s++) {
+        const struct plan_step *step = &plan->steps.at[s];
+        for (size_t i = 0; step->object != NULL && i < step->object->accepted.n; i++)
+            for (size_t j = 0; j < step->changes.n; j++) {
+                const struct declared_value *entry = &step->object->accepted.at[i];
+                if (names_change(entry->text, &step->changes.at[j]))
+                    json_object_set_new_nocheck(keys, entry_key(plan, entry), json_null());
+            }
+    }
+    for (size_t kind = 0; kind < REMARK_KINDS_N; kind++)
+        for (size_t i = 0; i < plan->remarks[kind].n; i++) {
+            struct file_place place = plan->remarks[kind].at[i].place;
+            if (place.file != NULL)
+                json_object_set_new_nocheck(keys, place_key(plan, place), json_null());
+        }
+    return keys;
+}
+
+void plan_list_spent_accepts(struct plan *plan, const struct declarations *files)
+{
+    json_t *pending = pending_accepts(plan);
+    for (size_t kind = 0; kind < DECLARED_KINDS_N; kind++)
+        for (size_t i = 0; i < files->of[kind].n; i++) {
+            const struct declaration *d = files->of[kind].at[i];
+            for (size_t j = 0; j < d->accepted.n; j++) {
+                const struct declared_value *entry = &d->accepted.at[j];
+                if (json_object_get(pending, entry_key(plan, entry)) != NULL ||
+                    json_object_get(pending, place_key(plan, d->place)) != NULL)
+                    continue;
+                plan_remark(plan, REMARK_EXTRA, entry->place,
+                            "%s: no step needs accept: [%s]. Remove it once every cluster has "
+                            "the change, or it approves that loss again.",
+                            place_key(plan, entry->place), entry->text);
+            }
+        }
+    json_decref(pending);
 }

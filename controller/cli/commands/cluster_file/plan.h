@@ -85,10 +85,9 @@ struct plan_remark {
 struct plan {
     ARRAY_OF(struct plan_step) steps;
     ARRAY_OF(struct plan_remark) remarks[REMARK_KINDS_N];
-    json_t *shielded_topics; /* for the step of PHASE_CLUSTER; see struct cli_step */
-    bool leaves_passwords;   /* an existing user's password may differ from its secret */
-    size_t unchecked_n;      /* steps whose dry run the caller may not make */
-    bool has_begun;          /* steps may have run */
+    bool leaves_passwords; /* an existing user's password may differ from its secret */
+    size_t unchecked_n;    /* steps whose dry run the caller may not make */
+    bool has_begun;        /* steps may have run */
     struct arena arena;
 };
 
@@ -111,5 +110,7 @@ bool plan_change_is_accepted(const struct declaration *object, const struct plan
 /* The entries that the object's `accept` lacks for this step, as an array of strings. The caller
  * releases it. */
 json_t *plan_step_missing_accepts(const struct plan_step *step);
+/* Adds an extra for each entry of `accept` that no step uses, because it would approve its loss again. */
+void plan_list_spent_accepts(struct plan *plan, const struct declarations *files);
 
 #endif

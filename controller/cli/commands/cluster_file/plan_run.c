@@ -24,6 +24,7 @@ struct runner {
     bool is_dry_run;
     struct args *args;
     struct user_password **passwords; /* of each step; NULL for most */
+    json_t *planned_settings;         /* see struct cli_step */
 };
 
 /* ---- one command line ---- */
@@ -193,9 +194,8 @@ static size_t batch_size(const struct runner *r, const struct plan_step *first)
 static int run_batch(struct runner *r, struct plan_step *steps, size_t n, struct inner_call *call,
                      struct cli_step *state)
 {
-    *state = (struct cli_step){ .is_accepted = steps->is_accepted };
-    if (r->is_dry_run && steps->phase == PHASE_CLUSTER)
-        state->shielded_topics = r->plan->shielded_topics;
+    *state = (struct cli_step){ .is_accepted = steps->is_accepted,
+                                .planned_settings = r->planned_settings };
     inner_call_begin(call, r->cli, r->args, state);
     int result = rule_of(steps)->run(r, steps, n);
     inner_call_end(call);
@@ -255,10 +255,25 @@ static int check_batch(struct runner *r, struct plan_step *steps, size_t n,
     return result != CLI_DONE ? result : check_batch(r, steps + n / 2, n - n / 2, purpose);
 }
 
+/* It reads no secret, but apply could never read one that the files do not name. */
+static int check_password_sources(struct cli *cli, const struct plan *plan)
+{
+    int failed = CLI_DONE;
+    for (size_t i = 0; i < plan->steps.n; i++) {
+        const struct plan_step *step = &plan->steps.at[i];
+        struct err err;
+        if (rule_of(step)->run == set_passwords &&
+            cluster_file_password_source(step->object, &err) == NULL)
+            failed = cli_fail(cli, CLI_USAGE, "%s", err.text);
+    }
+    return failed;
+}
+
 int plan_check(struct cli *cli, struct plan *plan, enum plan_purpose purpose)
 {
     struct runner r = runner_new(cli, plan, true);
-    int failed = CLI_DONE;
+    int failed = check_password_sources(cli, plan);
+    r.planned_settings = json_object();
     for (size_t i = 0, n = 0; failed == CLI_DONE && i < plan->steps.n; i += n) {
         struct plan_step *step = &plan->steps.at[i];
         bool has_dry_run = rule_of(step)->command != NULL ||
@@ -266,6 +281,7 @@ int plan_check(struct cli *cli, struct plan *plan, enum plan_purpose purpose)
         n = step->depends ? 1 : batch_size(&r, step);
         if (has_dry_run && !step->depends) failed = check_batch(&r, step, n, purpose);
     }
+    json_decref(r.planned_settings);
     free(r.args);
     return failed;
 }
@@ -352,6 +368,19 @@ static void pass_on_messages(struct runner *r, struct inner_call *call, json_t *
     }
 }
 
+/* A shared request can succeed for some of its topics. Its output has an object for each of those. */
+static void mark_changed_topics(struct plan_step *steps, size_t n, const char *output)
+{
+    json_error_t end;
+    for (json_t *row; (row = json_loads(output, JSON_DISABLE_EOF_CHECK, &end)) != NULL;
+         output += end.position) {
+        for (size_t i = 0; i < n; i++)
+            steps[i].is_done |=
+                slice_equal_text(slice_of_text(tree_text(row, "topic")), steps[i].object->name);
+        json_decref(row);
+    }
+}
+
 static int run_steps(struct runner *r)
 {
     int failed = CLI_DONE;
@@ -370,6 +399,9 @@ static int run_steps(struct runner *r)
             for (size_t k = 0; k < steps[j].notes.n; k++)
                 json_object_set_new_nocheck(shown, steps[j].notes.at[k], json_null());
         }
+        if (failed != CLI_DONE && n > 1 && steps->object != NULL &&
+            steps->object->kind == DECLARED_TOPIC)
+            mark_changed_topics(steps, n, call.output);
         steps->is_blocked = failed != CLI_DONE && state.would_ask && !steps->is_accepted;
         pass_on_messages(r, &call, shown);
         inner_call_close(&call);

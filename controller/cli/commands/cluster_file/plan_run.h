@@ -17,7 +17,7 @@ enum plan_purpose {
     PLAN_TO_APPLY,
 };
 
-/* These return an enum cli_exit. The first reports only a cluster that does not respond, and adds its other
+/* These return an enum cli_exit. The first reports only a cluster that does not respond and a user without a password, and adds its other
  * findings to the plan. */
 int plan_check(struct cli *cli, struct plan *plan, enum plan_purpose purpose);
 int plan_apply(struct cli *cli, struct plan *plan);

@@ -6,6 +6,7 @@
 #include "controller/cli/client/queue_rows.h"
 #include "proto/gen/api.h"
 #include "proto/kafka_error.h"
+#include "proto/queue_cause.h"
 
 #define SQS_TYPE "com.amazonaws.sqs#"
 
@@ -82,6 +83,10 @@ static struct sqs_outcome outcome_of(struct cli *cli, const struct queue_admin_r
     json_t *body = json_loadb((const char *)a->body.at, a->body.n, 0, NULL);
     const char *type = tree_text(body, "__type"), *message = tree_text(body, "message");
     const char *cause = tree_text(body, "cause");
+    /* The command is upgraded before the brokers, and those of 0.7.0 name no cause. */
+    if (cause == NULL && message != NULL &&
+        strstr(message, "Dead letter target does not exist") != NULL)
+        cause = QUEUE_CAUSE_NO_DEAD_LETTER_QUEUE;
     struct sqs_outcome o = { a->http_status >= 500 ? CLI_TIMED_OUT : CLI_FAILED,
                              arena_printf(&cli->arena, "%s",
                                           message != NULL ? message : "It failed."),

@@ -9,6 +9,7 @@
 #include "common/config/sqs_queue.h"
 #include "common/config/topic.h"
 #include "controller/cli/client/admin.h"
+#include "controller/cli/client/configs.h"
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/group_queues.h"
 #include "controller/cli/client/stakes.h"
@@ -17,7 +18,7 @@
 #include "proto/kafka_error.h"
 #include "proto/queue_cause.h"
 
-enum { DEFAULT_ATTEMPTS = 5 };
+enum { DEFAULT_ATTEMPTS = 5, REQUEST_MS = 3000 };
 
 static const struct duration_attribute {
     const char *option, *attribute, *key, *label;
@@ -138,6 +139,35 @@ static struct sqs_outcome send_attributes(struct cli *cli, struct brokers *b,
     return o;
 }
 
+/* Creating such a queue again completes it. */
+static bool is_unfinished_queue(struct cli *cli, struct brokers *b, struct slice topic)
+{
+    struct configs_query query = { CONFIG_RESOURCE_TOPIC, topic, .key = SQS_SETTING_CREATING };
+    struct describe_configs_result_array r;
+    (void)configs_ask(b, BROKERS_ANY, query, REQUEST_MS, &cli->arena, &r, NULL);
+    const struct describe_configs_config *mark = configs_find(r.at, SQS_SETTING_CREATING);
+    return mark != NULL && mark->source == SOURCE_TOPIC;
+}
+
+/* This precedes the request, so that a dry run knows it too. SetQueueAttributes would also accept an
+ * unchanged target that is no queue, which would repair nothing. */
+static int check_target(struct cli *cli, struct brokers *b, bool is_fifo)
+{
+    const char *target = args_text(cli->args, "dead-letters", NULL);
+    struct slice topic = slice_of_text(target);
+    if (target == NULL) return CLI_DONE;
+    if (group_queues_is_plain_topic(cli, b, topic) && !is_unfinished_queue(cli, b, topic))
+        return cli_fail(cli, CLI_EXISTS,
+                        "%s is a topic, and no queue. To make it one, run flotilla topic config %s "
+                        "--set " TOPIC_QUEUE_GROUP "=%s" SQS_GROUP_SUFFIX
+                        " --set " TOPIC_QUEUE_RETENTION "=true",
+                        target, target, target);
+    if (is_fifo || !has_fifo_name(target)) return CLI_DONE;
+    struct topic_config config = group_queues_config(cli, b, topic);
+    if (config.queue_group[0] != '\0' && !config.role.deduplicates) return CLI_DONE;
+    return cli_fail(cli, CLI_USAGE, "only a FIFO queue can have a FIFO queue for its dead letters");
+}
+
 /* The dead-letter queue is created only once nothing else stops the operation. */
 static int write_attributes(struct cli *cli, struct brokers *b,
                             enum queue_admin_operation operation, json_t *attributes)
@@ -146,9 +176,6 @@ static int write_attributes(struct cli *cli, struct brokers *b,
     const char *target = args_text(cli->args, "dead-letters", NULL);
     struct sqs_outcome o = send_attributes(cli, b, operation, name, attributes);
     if (target != NULL && slice_equal_text(o.cause, QUEUE_CAUSE_NO_DEAD_LETTER_QUEUE)) {
-        if (has_fifo_name(target) && !has_fifo_name(name))
-            return cli_fail(cli, CLI_USAGE,
-                            "only a FIFO queue can have a FIFO queue for its dead letters");
         json_t *type = has_fifo_name(target) ? json_pack("{s:s}", "FifoQueue", "true") : NULL;
         o = send_attributes(cli, b, QUEUE_ADMIN_OPERATION_CREATE_QUEUE, target, type);
         json_decref(type);
@@ -193,10 +220,13 @@ static int check_creation(struct cli *cli, struct brokers *b, const char *name)
 
 static int create(struct cli *cli, struct brokers *b, json_t *attributes)
 {
+    const char *name = args_positional(cli->args, 0);
+    const char *target = args_text(cli->args, "dead-letters", NULL);
+    int failed = check_target(cli, b, has_fifo_name(name));
+    if (failed != CLI_DONE) return failed;
     if (!args_is_dry_run(cli->args))
         return write_attributes(cli, b, QUEUE_ADMIN_OPERATION_CREATE_QUEUE, attributes);
-    const char *target = args_text(cli->args, "dead-letters", NULL);
-    int failed = check_creation(cli, b, args_positional(cli->args, 0));
+    failed = check_creation(cli, b, name);
     return failed != CLI_DONE || target == NULL ? failed : check_creation(cli, b, target);
 }
 
@@ -293,34 +323,37 @@ static int show(struct cli *cli, struct brokers *b, const json_t *row, const cha
 
 /* ---- changing ---- */
 
-/* A shorter period deletes the older messages at the next retention check. */
-static bool confirm_expiry(struct cli *cli, const json_t *row)
+/* A queue whose settings cannot be read has none, so any period is shorter. */
+static bool shortens_period(struct cli *cli, struct brokers *b, int64_t period_ms)
+{
+    struct topic_config config =
+        group_queues_config(cli, b, slice_of_text(args_positional(cli->args, 0)));
+    int64_t before_ms = config.queue_group[0] != '\0' ? topic_config_expiry_ms(&config) : -1;
+    return before_ms < 0 || period_ms < before_ms;
+}
+
+/* A shorter period deletes the older messages at the next retention check. In a plan, their present age
+ * does not count, so that a review and the later run agree. */
+static bool confirm_expiry(struct cli *cli, struct brokers *b, const json_t *row)
 {
     int64_t period_ms = args_number(cli->args, "retention", INT64_MAX);
     int64_t age_ms = tree_number(row, "oldest_age_ms");
     bool is_known = json_is_integer(json_object_get(row, "oldest_age_ms")) && age_ms >= 0;
-    if (period_ms == INT64_MAX || (is_known && age_ms <= period_ms)) return true;
+    bool expires_none_now = is_known && age_ms <= period_ms;
+    if (period_ms == INT64_MAX ||
+        (cli->step != NULL ? !shortens_period(cli, b, period_ms) : expires_none_now))
+        return true;
     const char *age =
         is_known ? arena_printf(&cli->arena, "%s", duration_of(age_ms).text) : "an unknown time";
-    cli_warn(cli, "the oldest message has waited %s; all that are older than %s expire", age,
-             duration_of(period_ms).text);
+    if (expires_none_now)
+        cli_warn(cli, "messages expire sooner than before, after %s", duration_of(period_ms).text);
+    else
+        cli_warn(cli, "the oldest message has waited %s; all that are older than %s expire", age,
+                 duration_of(period_ms).text);
     stakes_note(cli, "expiry", "the queue had messages that this retention expires");
     confirm_foresee(cli);
     return args_is_dry_run(cli->args) ||
            confirm_for_topics(cli, cli->args->positionals, 1, "Let them expire?");
-}
-
-/* SetQueueAttributes accepts an unchanged target that is no queue, which would repair nothing. */
-static int check_target(struct cli *cli, struct brokers *b)
-{
-    const char *target = args_text(cli->args, "dead-letters", NULL);
-    if (target == NULL || !group_queues_is_plain_topic(cli, b, slice_of_text(target)))
-        return CLI_DONE;
-    return cli_fail(cli, CLI_EXISTS,
-                    "%s is a topic, and no queue. To make it one, run flotilla topic config %s "
-                    "--set " TOPIC_QUEUE_GROUP "=%s" SQS_GROUP_SUFFIX
-                    " --set " TOPIC_QUEUE_RETENTION "=true",
-                    target, target, target);
 }
 
 static int check_group_settings(struct cli *cli, const json_t *row,
@@ -348,7 +381,7 @@ static int change(struct cli *cli, struct brokers *b, const json_t *row, const c
                         "--no-dead-letters excludes --dead-letters and --max-attempts");
     if (queue_is_sqs(row)) {
         int failed = add_attributes(cli, b, row, attributes);
-        if (failed == CLI_DONE) failed = check_target(cli, b);
+        if (failed == CLI_DONE) failed = check_target(cli, b, queue_is_fifo(row));
         if (failed != CLI_DONE) return failed;
         rest.subject = arena_printf(&cli->arena, "queue %s", name);
         if (removes_target) json_object_set_new(attributes, "RedrivePolicy", json_string(""));
@@ -370,7 +403,7 @@ static int change(struct cli *cli, struct brokers *b, const json_t *row, const c
     if (group_change_plan(cli, &rest) != CLI_DONE ||
         check_group_settings(cli, row, &rest) != CLI_DONE)
         return CLI_USAGE;
-    if (!confirm_expiry(cli, row)) return CLI_FAILED;
+    if (!confirm_expiry(cli, b, row)) return CLI_FAILED;
     int failed = rest.configs.n > 0 ? group_change_apply(cli, b, group, &rest) : CLI_DONE;
     if (failed == CLI_DONE && args_is_dry_run(args))
         return dry_run_done(cli, json_deep_copy(row), "change queue %s", name);

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "common/base/assert.h"
+#include "common/config/quantity.h"
 #include "common/config/topic_role.h"
 #include "controller/cli/client/configs.h"
 #include "controller/cli/client/remote_client.h"
@@ -10,6 +11,7 @@
 #include "controller/cli/client/stakes.h"
 #include "controller/cli/client/topic_status.h"
 #include "controller/cli/commands/topic/trim_jobs.h"
+#include "controller/cli/format/show.h"
 #include "proto/gen/api.h"
 #include "proto/gen/describe_log_dirs.h"
 
@@ -172,44 +174,77 @@ static bool concerns_retention(const struct incremental_alter_configs_resource *
     return false;
 }
 
-/* The value in force after one change. The synonyms list the value of each level, the strongest first. */
-static struct slice value_after(const struct describe_configs_result *topic,
-                                const struct incremental_alter_configs_resource *change, uint32_t i)
+/* Changed settings map the name of a topic, or DEFAULTS, to an object. That maps the name of a topic's
+ * option to its new value, or to null if it is removed. */
+#define DEFAULTS ""
+
+struct preview {
+    struct cli *cli;
+    struct brokers *brokers;
+    const char *subject;   /* the topic that changes, or DEFAULTS */
+    const json_t *earlier; /* the changed settings of a plan's earlier steps; may be NULL */
+    json_t *changed;       /* the subject's entry there, with this change */
+};
+
+enum moment { BEFORE_CHANGE, AFTER_CHANGE };
+
+static const json_t *changed_value(const struct preview *p, enum moment moment, const char *owner,
+                                   const struct topic_option *option)
 {
-    const struct topic_option *option = option_of(change, i);
-    int level = change->type == CONFIG_RESOURCE_TOPIC ? SOURCE_TOPIC : SOURCE_CLUSTER;
-    bool is_set = change->configs.at[i].operation == OPERATION_SET;
-    struct describe_configs_synonym_array levels = { 0 };
-    for (uint32_t j = 0; j < topic->configs.n; j++)
-        if (slice_equal_text(topic->configs.at[j].name, option->name))
-            levels = topic->configs.at[j].synonyms;
-    for (uint32_t j = 0; j < levels.n; j++)
-        if (levels.at[j].source < level || (levels.at[j].source > level && !is_set))
-            return levels.at[j].value;
-    return is_set ? change->configs.at[i].value : slice_of_text(option->preset);
+    bool has_changed = moment == AFTER_CHANGE && strcmp(owner, p->subject) == 0;
+    return json_object_get(has_changed ? p->changed : json_object_get(p->earlier, owner),
+                           option->name);
 }
 
-static bool read_configs(struct cli *cli, struct brokers *b, const char *topic,
-                         const struct incremental_alter_configs_resource *change,
-                         struct topic_config *before, struct topic_config *after)
+/* The value in force. The synonyms list the value of each level, the strongest first. */
+static struct slice value_at(const struct preview *p, enum moment moment, const char *owner,
+                             const struct topic_option *option,
+                             const struct describe_configs_config *now)
 {
-    struct configs_query query = { CONFIG_RESOURCE_TOPIC, slice_of_text(topic),
-                                   .wants_synonyms = true };
+    const json_t *own = changed_value(p, moment, owner, option);
+    const json_t *shared = changed_value(p, moment, DEFAULTS, option);
+    if (own == NULL && shared == NULL) return now->value;
+    if (json_is_string(own)) return slice_of_text(json_string_value(own));
+    for (uint32_t i = 0; i < now->synonyms.n; i++) {
+        int8_t source = now->synonyms.at[i].source;
+        if (source >= SOURCE_CLUSTER && json_is_string(shared)) break;
+        if ((source != SOURCE_TOPIC || own == NULL) && (source != SOURCE_CLUSTER || shared == NULL))
+            return now->synonyms.at[i].value;
+    }
+    return slice_of_text(json_is_string(shared) ? json_string_value(shared) : option->preset);
+}
+
+/* NULL if they cannot be read. */
+static const struct describe_configs_result *read_configs(const struct preview *p, int32_t node_id,
+                                                          enum config_resource_type type,
+                                                          const char *name)
+{
+    struct configs_query query = { type, slice_of_text(name), .wants_synonyms = true };
     struct describe_configs_result_array results;
-    (void)configs_ask(b, BROKERS_IN_TURN, query, REQUEST_MS, &cli->arena, &results, NULL);
-    const struct describe_configs_result *now = results.at;
-    if (now == NULL || now->error_code != 0) return false;
-    *before = topic_config_default();
-    for (uint32_t i = 0; i < now->configs.n; i++)
-        topic_config_apply(before, now->configs.at[i].name, now->configs.at[i].value);
-    *after = *before;
-    for (uint32_t i = 0; i < change->configs.n; i++)
-        if (option_of(change, i) != NULL)
-            topic_config_apply(after, slice_of_text(option_of(change, i)->name),
-                               value_after(now, change, i));
-    topic_role_resolve(before, (struct uuid){ 0 }, SLICE_NULL, false);
-    topic_role_resolve(after, (struct uuid){ 0 }, SLICE_NULL, false);
-    return true;
+    (void)configs_ask(p->brokers, node_id, query, REQUEST_MS, &p->cli->arena, &results, NULL);
+    return results.at != NULL && results.at->error_code == 0 ? results.at : NULL;
+}
+
+static struct topic_config config_at(const struct preview *p, enum moment moment, const char *topic,
+                                     const struct describe_configs_result *now)
+{
+    struct topic_config config = topic_config_default();
+    for (uint32_t i = 0; i < now->configs.n; i++) {
+        const struct describe_configs_config *c = &now->configs.at[i];
+        const struct topic_option *option = topic_option_find(c->name);
+        topic_config_apply(&config, c->name,
+                           option != NULL ? value_at(p, moment, topic, option, c) : c->value);
+    }
+    /* A topic need not list the settings of queues that it lacks. */
+    for (size_t i = 0; i < topic_options_count_with_staging(); i++) {
+        const struct topic_option *option = topic_option(i);
+        const json_t *value = changed_value(p, moment, topic, option);
+        if (json_is_string(value))
+            topic_config_apply(&config, slice_of_text(option->name),
+                               slice_of_text(json_string_value(value)));
+    }
+    topic_role_resolve(&config, (struct uuid){ 0 }, SLICE_NULL, false);
+    return config;
 }
 
 static struct retention retention_of(const struct topic_config *c)
@@ -236,45 +271,156 @@ static const char *uncounted_loss(const struct topic_config *before,
     return NULL;
 }
 
-static bool warn_of_topic(struct cli *cli, struct brokers *b, const char *topic,
-                          const struct incremental_alter_configs_resource *change)
+static const char *limit_text(struct cli *cli, enum quantity_kind kind, int64_t limit)
 {
-    struct topic_config before, after;
-    if (!read_configs(cli, b, topic, change, &before, &after)) return warn_of_unknown(cli, topic);
+    char text[32] = "unlimited";
+    if (limit >= 0) quantity_format(kind, limit, text, sizeof text);
+    return arena_printf(&cli->arena, "%s", text);
+}
+
+static void warn_of_limit(struct cli *cli, const char *topic, enum quantity_kind kind,
+                          int64_t before, int64_t after)
+{
+    if (after >= 0)
+        cli_warn(cli, "the retention of topic %s falls from %s to %s, so records expire sooner",
+                 topic, limit_text(cli, kind, before), limit_text(cli, kind, after));
+}
+
+static bool has_never_had_records(const struct preview *p, const char *topic)
+{
+    struct offsets o;
+    offsets_see(&o, p->cli, p->brokers, topic, loop_now_ms(&p->cli->loop) + REQUEST_MS);
+    o.counts_arrivals = true;
+    int64_t end = o.place.partitions_n > 0 ? 0 : -1;
+    for (uint32_t i = 0; end == 0 && i < o.place.partitions_n; i++) {
+        end = -1;
+        offsets_ask(&o, (int32_t)i, TIMESTAMP_LATEST, &end);
+    }
+    offsets_close(&o);
+    return end == 0;
+}
+
+static bool warn_of_topic(const struct preview *p, const char *topic)
+{
+    struct cli *cli = p->cli;
+    const struct describe_configs_result *now =
+        read_configs(p, BROKERS_IN_TURN, CONFIG_RESOURCE_TOPIC, topic);
+    if (now == NULL) return warn_of_unknown(cli, topic);
+    struct topic_config before = config_at(p, BEFORE_CHANGE, topic, now);
+    struct topic_config after = config_at(p, AFTER_CHANGE, topic, now);
     const char *uncounted = uncounted_loss(&before, &after);
+    struct retention old = retention_of(&before), kept = retention_of(&after);
+    kept.ms = if_tighter(kept.ms, old.ms);
+    kept.bytes = if_tighter(kept.bytes, old.bytes);
+    bool is_tighter = kept.ms >= 0 || kept.bytes >= 0;
+    if (!is_tighter && uncounted == NULL) return false;
+    /* A plan creates its topics before it changes the defaults that are meant for them. */
+    if (cli->step != NULL && strcmp(p->subject, DEFAULTS) == 0 && has_never_had_records(p, topic))
+        return false;
     if (uncounted != NULL) {
         cli_warn(cli, "in topic %s, this deletes %s", topic, uncounted);
         stakes_note(cli, arena_printf(&cli->arena, "%s %s", topic, uncounted),
                     "topic %s was to lose %s", topic, uncounted);
     }
-    struct retention old = retention_of(&before), kept = retention_of(&after);
-    kept.ms = if_tighter(kept.ms, old.ms);
-    kept.bytes = if_tighter(kept.bytes, old.bytes);
-    return ((kept.ms >= 0 || kept.bytes >= 0) && warn_of_records(cli, b, topic, kept)) ||
-           uncounted != NULL;
+    if (is_tighter && warn_of_records(cli, p->brokers, topic, kept)) return true;
+    if (cli->step == NULL) return uncounted != NULL;
+    warn_of_limit(cli, topic, QUANTITY_DURATION, old.ms, kept.ms);
+    warn_of_limit(cli, topic, QUANTITY_BYTES, old.bytes, kept.bytes);
+    return true;
 }
 
-static bool warn_of_all_topics(struct cli *cli, struct brokers *b,
-                               const struct incremental_alter_configs_resource *change)
+/* ---- the cluster's defaults ---- */
+
+static bool is_longer_limit(struct cli *cli, const struct topic_option *option, struct slice before,
+                            struct slice after)
 {
+    bool is_limit =
+        strcmp(option->name, "retention.ms") == 0 || strcmp(option->name, "retention.bytes") == 0;
+    return is_limit && before.n > 0 && after.n > 0 &&
+           if_tighter(strtoll(arena_text(&cli->arena, after), NULL, 10),
+                      strtoll(arena_text(&cli->arena, before), NULL, 10)) < 0;
+}
+
+/* Whether the change is known to cost no topic a record, whatever that topic sets itself. */
+static bool spares_every_topic(const struct preview *p)
+{
+    struct cli *cli = p->cli;
+    struct int32_array ids;
+    const char *name;
+    json_t *unused;
+    if (brokers_all(p->brokers, loop_now_ms(&cli->loop) + REQUEST_MS, &cli->arena, &ids) !=
+        CLI_DONE)
+        return false;
+    const struct describe_configs_result *broker = NULL;
+    for (uint32_t i = 0; broker == NULL && i < ids.n; i++)
+        broker = read_configs(p, ids.at[i], CONFIG_RESOURCE_BROKER,
+                              arena_printf(&cli->arena, "%d", ids.at[i]));
+    json_object_foreach(p->changed, name, unused)
+    {
+        const struct topic_option *option = topic_option_find(slice_of_text(name));
+        if (!loss_preview_concerns(option)) continue;
+        const struct describe_configs_config *now = configs_find(broker, option->broker_option);
+        if (now == NULL) return false;
+        struct slice before = value_at(p, BEFORE_CHANGE, DEFAULTS, option, now);
+        struct slice after = value_at(p, AFTER_CHANGE, DEFAULTS, option, now);
+        if (!slice_equal(before, after) && !is_longer_limit(cli, option, before, after))
+            return false;
+    }
+    return true;
+}
+
+static bool begins_user_topic(struct cli *cli, const struct cluster_status_partition *p)
+{
+    return p->partition == 0 && !p->is_deleting &&
+           !topic_set_is_internal(arena_text(&cli->arena, p->topic));
+}
+
+/* A broker lists only the topics that the user may describe, but a default reaches the others too. */
+static bool warn_of_hidden_topics(struct cli *cli, const json_t *listed)
+{
+    struct cluster_status_response all;
+    size_t hidden_n = 0;
+    bool is_known = topic_status_of_controllers(cli, NULL, &all);
+    for (uint32_t i = 0; is_known && i < all.partitions.n; i++) {
+        const struct cluster_status_partition *p = &all.partitions.at[i];
+        hidden_n += begins_user_topic(cli, p) &&
+                    json_object_getn(listed, (const char *)p->topic.at, p->topic.n) == NULL;
+    }
+    if (is_known && hidden_n == 0) return false;
+    stakes_note(cli, "hidden topics", "some topics could not be previewed");
+    if (is_known)
+        cli_warn(cli, "this may delete records in %zu topic%s that you may not describe", hidden_n,
+                 hidden_n == 1 ? "" : "s");
+    else
+        cli_warn(cli, "this may delete records in topics that are hidden from you; listing all "
+                      "needs Describe on the cluster");
+    return true;
+}
+
+static bool warn_of_all_topics(const struct preview *p)
+{
+    struct cli *cli = p->cli;
     struct cluster_status_response s;
     struct err err;
     size_t shown = 0;
+    if (spares_every_topic(p)) return false;
     if (topic_status_of_broker(cli, NULL, REQUEST_MS, &cli->arena, &s, &err) != STATUS_OK) {
         cli_warn(cli, "cannot tell which records this deletes: %s", err.text);
         return true;
     }
-    for (uint32_t i = 0; i < s.partitions.n; i++) {
-        if (s.partitions.at[i].partition != 0) continue;
-        if (has_shown_enough(cli, shown)) break;
+    json_t *listed = json_object();
+    bool has_stopped = false;
+    for (uint32_t i = 0; !has_stopped && i < s.partitions.n; i++) {
+        if (!begins_user_topic(cli, &s.partitions.at[i])) continue;
+        has_stopped = has_shown_enough(cli, shown);
         struct arena outer = scratch_begin(cli);
         const char *topic = arena_text(&cli->arena, s.partitions.at[i].topic);
-        bool is_shielded =
-            cli->step != NULL && json_object_get(cli->step->shielded_topics, topic) != NULL;
-        shown +=
-            !topic_set_is_internal(topic) && !is_shielded && warn_of_topic(cli, b, topic, change);
+        json_object_set_new_nocheck(listed, topic, json_null());
+        shown += !has_stopped && warn_of_topic(p, topic);
         scratch_end(cli, outer);
     }
+    shown += !has_stopped && warn_of_hidden_topics(cli, listed);
+    json_decref(listed);
     return shown > 0;
 }
 
@@ -282,8 +428,25 @@ bool loss_preview_settings(struct cli *cli, const struct incremental_alter_confi
 {
     enum cli_exit exit;
     if (!concerns_retention(change)) return false;
-    struct brokers *b = cli_brokers(cli, &exit);
-    if (b == NULL) return true;
-    if (change->type != CONFIG_RESOURCE_TOPIC) return warn_of_all_topics(cli, b, change);
-    return warn_of_topic(cli, b, arena_text(&cli->arena, change->name), change);
+    bool is_of_topic = change->type == CONFIG_RESOURCE_TOPIC;
+    json_t *planned = cli->step != NULL ? cli->step->planned_settings : NULL;
+    struct preview p = { cli, cli_brokers(cli, &exit),
+                         is_of_topic ? arena_text(&cli->arena, change->name) : DEFAULTS,
+                         .earlier = planned };
+    if (p.brokers == NULL) return true;
+    p.changed = json_object();
+    json_object_update(p.changed, json_object_get(planned, p.subject));
+    for (uint32_t i = 0; i < change->configs.n; i++) {
+        const struct incremental_alter_configs_config *c = &change->configs.at[i];
+        if (option_of(change, i) != NULL)
+            json_object_set_new(p.changed, option_of(change, i)->name,
+                                c->operation == OPERATION_SET
+                                    ? json_string_nocheck(
+                                          c->value.n > 0 ? arena_text(&cli->arena, c->value) : "")
+                                    : json_null());
+    }
+    bool may_delete = is_of_topic ? warn_of_topic(&p, p.subject) : warn_of_all_topics(&p);
+    if (planned != NULL) json_object_set_nocheck(planned, p.subject, p.changed);
+    json_decref(p.changed);
+    return may_delete;
 }

@@ -8,7 +8,11 @@
 #include "proto/gen/incremental_alter_configs.h"
 
 void loss_preview_deletion(struct cli *cli, const struct topic_set *topics);
-/* `change` names a topic or the cluster's defaults. Returns false only if it is known to delete nothing. */
+/* `change` names a topic or the cluster's defaults. Returns false only if it is known to delete nothing.
+ *
+ * A step of a plan also returns true if records would expire sooner, whatever their present age, so that
+ * a review and the later run agree. Its dry run adds the change to cli->step->planned_settings, and
+ * assumes those that are there. */
 bool loss_preview_settings(struct cli *cli,
                            const struct incremental_alter_configs_resource *change);
 /* Whether some change of this setting can delete records. False for NULL. */
