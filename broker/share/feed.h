@@ -37,9 +37,9 @@ struct feed_plan {
     struct feed_route {
         struct uuid queue_id;
         struct slice queue, group_id, topic_arn;
-        struct slice target; /* the queue, or with a delay its staging topic */
-        struct slice from;   /* as in struct subscription */
-        const struct message_filter *filter;
+        struct slice target;      /* the queue, or with a delay its staging topic */
+        struct slice from, until; /* as in struct subscription */
+        const struct message_filter *filter, *earlier_filter;
         enum forward_wait
             fault; /* unless it is NONE, nothing is forwarded and `filter` may be NULL */
         bool is_raw, is_fifo_queue;
@@ -71,8 +71,9 @@ struct feed_match {
 /* Applies the filters of several subscriptions to the committed records of about 1 MiB of the log. */
 struct feed_scan {
     struct feed_scan_row {
-        const struct message_filter *filter; /* of `plan` */
-        int64_t first_offset;
+        const struct message_filter *filter;         /* of `plan` */
+        const struct message_filter *earlier_filter; /* for the records below until_offset */
+        int64_t first_offset, until_offset;
         size_t matches_max;
         void *owner; /* the job ignores it */
         /* The result: all matches in [first_offset, end_offset). That range is empty if the scan has

@@ -2,6 +2,7 @@
 
 #include "broker/metadata/cluster_changes.h"
 #include "broker/share/feed.h"
+#include "broker/sqs/sqs_limits.h"
 #include "common/base/order.h"
 
 static_assert(offsetof(struct feed_route, queue_id) == 0, "order_uuids compares routes");
@@ -12,6 +13,23 @@ static bool has_valid_ends(const struct cluster_topic *topic, const struct clust
 {
     enum topic_kind kind = topic->config.role.kind;
     return (kind == TOPIC_ORDINARY || kind == TOPIC_SNS) && queue->config.role.kind == TOPIC_QUEUE;
+}
+
+static const struct message_filter *compile(struct slice filter, bool reads_body, struct arena *a)
+{
+    struct err ignored;
+    return message_filter_compile(filter, reads_body ? FILTER_ON_BODY : FILTER_ON_ATTRIBUTES, a,
+                                  &ignored);
+}
+
+/* Only an SNS client gives an ARN, but every envelope needs one. */
+static struct slice topic_arn_of(const struct subscription *s, struct arena *a)
+{
+    struct slice name = queue_name_before(s->topic, SNS_TOPIC_SUFFIX);
+    if (!s->has_envelope) return slice_of_text("");
+    if (s->topic_arn.n > 0) return arena_slice(a, s->topic_arn);
+    return slice_of_text(arena_printf(a, "arn:aws:sns:" SQS_DEFAULT_REGION ":" SQS_ACCOUNT ":%.*s",
+                                      (int)name.n, (const char *)s->topic.at));
 }
 
 static struct feed_route route_of(const struct cluster_topic *topic,
@@ -31,20 +49,20 @@ static struct feed_route route_of(const struct cluster_topic *topic,
                        ? slice_of_text(arena_printf(a, "%s" SQS_STAGING_SUFFIX, queue->name))
                        : route.queue;
     struct arena scratch;
-    struct err ignored;
     arena_init(&scratch, SIZE_MAX); /* in proportion to the setting */
     const struct subscription *s = cluster_subscription(queue, topic->name, &scratch);
     if (s != NULL) {
         route.is_raw = !s->has_envelope;
         if (s->from.n > 0) route.from = arena_slice(a, s->from);
-        route.topic_arn = s->topic_arn.n > 0 ? arena_slice(a, s->topic_arn) : slice_of_text("");
-        route.filter =
-            message_filter_compile(s->filter,
-                                   s->filters_body ? FILTER_ON_BODY : FILTER_ON_ATTRIBUTES, a,
-                                   &ignored);
+        if (s->until.n > 0) route.until = arena_slice(a, s->until);
+        route.topic_arn = topic_arn_of(s, a);
+        route.filter = compile(s->filter, s->filters_body, a);
+        route.earlier_filter =
+            s->until.n > 0 ? compile(s->earlier_filter, s->earlier_filters_body, a) : route.filter;
     }
     arena_close(&scratch);
-    if (route.filter == NULL) route.fault = FORWARD_WAIT_FILTER_INVALID;
+    if (route.filter == NULL || route.earlier_filter == NULL)
+        route.fault = FORWARD_WAIT_FILTER_INVALID;
     if (!has_valid_ends(topic, queue)) route.fault = FORWARD_WAIT_SUBSCRIPTION_INVALID;
     return route;
 }

@@ -136,10 +136,9 @@ static const struct share_group_state *prepare(struct subscriber *s,
         s->generation = g->generation;
         s->submitted_offset = feed_start_offset(g);
         /* A failover or a forced recovery can leave the log shorter than it was at Subscribe. */
-        int64_t from =
-            min_i64(subscription_from_offset(s->route->from,
-                                             partition_spec(sp->partition)->id.partition),
-                    (int64_t)facts->high_watermark);
+        int64_t from = min_i64(subscription_offset(s->route->from,
+                                                   partition_spec(sp->partition)->id.partition),
+                               (int64_t)facts->high_watermark);
         s->scanned_offset = max_i64(s->submitted_offset, from);
     }
     if (s->row == NULL)
@@ -205,16 +204,20 @@ static bool start_scan(struct feed *f, size_t slot, int64_t end_offset)
             foremost = s;
     }
     if (foremost == NULL) return false;
+    int32_t partition = partition_spec(f->owner->partition)->id.partition;
     struct feed_scan *scan = feed_scan_new(f->plan);
     scan->first_offset = foremost->scanned_offset;
     for (size_t i = 0; i < f->plan->n; i++) {
         struct subscriber *s = f->subscribers[i];
         if (!may_share_scan(s, foremost) || !wants_scan(s, end_offset)) continue;
         s->row = &scan->rows[scan->n++];
-        *s->row = (struct feed_scan_row){ .filter = s->route->filter,
-                                          .first_offset = s->scanned_offset,
-                                          .matches_max = items_max(f) - s->matches.n,
-                                          .owner = s };
+        *s->row =
+            (struct feed_scan_row){ .filter = s->route->filter,
+                                    .earlier_filter = s->route->earlier_filter,
+                                    .first_offset = s->scanned_offset,
+                                    .until_offset = subscription_offset(s->route->until, partition),
+                                    .matches_max = items_max(f) - s->matches.n,
+                                    .owner = s };
         scan->first_offset = min_i64(scan->first_offset, s->scanned_offset);
     }
     feed_scan_start(scan, f->owner, on_scanned, f);

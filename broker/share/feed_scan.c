@@ -57,9 +57,11 @@ static void offer(struct walk *w, const struct record *r, struct feed_match matc
     arena_init(&arena, SIZE_MAX); /* in proportion to the record */
     for (struct feed_scan_row *row = w->scan->rows; row < w->scan->rows + w->scan->n; row++) {
         if (row->end_offset != ROW_OPEN || match.offset < row->first_offset) continue;
-        if (r != NULL && !message_filter_is_empty(row->filter)) {
+        const struct message_filter *filter =
+            match.offset < row->until_offset ? row->earlier_filter : row->filter;
+        if (r != NULL && !message_filter_is_empty(filter)) {
             if (input == NULL) input = sns_delivery_filter_input(r, &arena);
-            if (!message_filter_matches(row->filter, input)) continue;
+            if (!message_filter_matches(filter, input)) continue;
         }
         ARRAY_APPEND(&row->matches, match);
         if (row->matches.n < row->matches_max) continue;

@@ -212,29 +212,61 @@ static bool read_offset(struct sqs_request *r, const char *queue, int64_t *out)
     return true;
 }
 
-bool sns_await_forwarding(struct sqs_request *r, const char *queue)
+/* The offsets that a feed has yet to pass. */
+struct backlog {
+    int64_t first_offset, end_offset;
+};
+
+/* Waits until the feed has passed the present end of the topic, or is stalled. */
+static bool await_feed(struct sqs_request *r, const char *queue, struct backlog *out)
 {
-    enum { POLL_MS = 20, WAIT_MS_MAX = 20000 }; /* SDKs give up after 30 s, and repeat a 503 */
-    int64_t end = 0, offset = 0, previous = -1;
+    enum { POLL_MS = 20, WAIT_MS_MAX = 20000 }; /* SDKs give up after 30 s */
     uint64_t began_ms = exchange_now_ms(r->exchange), moved_ms = began_ms;
+    *out = (struct backlog){ 0 };
     if (r->queue.is_mirrored) return true;
-    if (!read_offset(r, NULL, &end)) return false;
-    while (read_offset(r, queue != NULL ? queue : FEED_ALL_QUEUES, &offset)) {
+    if (!read_offset(r, NULL, &out->end_offset)) return false;
+    for (int64_t previous = -1;; previous = out->first_offset) {
+        if (!read_offset(r, queue != NULL ? queue : FEED_ALL_QUEUES, &out->first_offset))
+            return false;
         uint64_t now_ms = exchange_now_ms(r->exchange);
-        if (offset >= end) return true;
-        if (offset != previous) moved_ms = now_ms;
-        previous = offset;
-        if (now_ms - moved_ms > FEED_STALLED_MS || now_ms - began_ms > WAIT_MS_MAX)
-            return sqs_fail(
-                &r->error, SQS_UNAVAILABLE,
-                "Nothing was changed, because up to %" PRId64
-                " published messages have not reached %s yet. Run `flotilla cluster status` for the cause, or skip them with `flotilla group reset %s" FEED_GROUP_SUFFIX
-                " %s --to end`.",
-                end - offset, queue != NULL ? "the queue" : "a subscribed queue",
-                queue != NULL ? queue : "QUEUE", r->name);
+        if (out->first_offset != previous) moved_ms = now_ms;
+        if (out->first_offset >= out->end_offset || now_ms - moved_ms > FEED_STALLED_MS ||
+            now_ms - began_ms > WAIT_MS_MAX)
+            return true;
         if (!sqs_request_sleep(r, POLL_MS)) return false;
     }
-    return false;
+}
+
+/* SDKs repeat a request after this error. */
+static bool check_backlog(struct sqs_request *r, const char *queue, struct backlog left)
+{
+    return left.first_offset >= left.end_offset ||
+           sqs_fail(
+               &r->error, SQS_UNAVAILABLE,
+               "Nothing was changed, because up to %" PRId64
+               " published messages have not reached %s yet. `flotilla cluster status` names the cause. To give them up, run `flotilla queue unsubscribe %s %s --drop-backlog`.",
+               left.end_offset - left.first_offset,
+               queue != NULL ? "the queue" : "a subscribed queue", queue != NULL ? queue : "QUEUE",
+               r->name);
+}
+
+bool sns_await_forwarding(struct sqs_request *r, const char *queue)
+{
+    struct backlog left;
+    return await_feed(r, queue, &left) && check_backlog(r, queue, left);
+}
+
+/* A backlog keeps its filter. The setting has room for only one earlier filter, and for no earlier envelope. */
+static bool prepare_new_content(struct sqs_request *r, struct subject *x)
+{
+    struct backlog left;
+    if (!await_feed(r, x->queue, &left)) return false;
+    x->change.named |= SUBSCRIPTION_UNTIL;
+    if (left.first_offset >= left.end_offset) return true;
+    x->change.to.until = slice_of_text(arena_printf(&r->arena, "%" PRId64, left.end_offset));
+    if ((x->change.named & SUBSCRIPTION_ENVELOPE) == 0)
+        left.end_offset = subscription_offset(x->shown.until, 0);
+    return check_backlog(r, x->queue, left);
 }
 
 /* ---- changes ---- */
@@ -312,7 +344,7 @@ bool sns_set_subscription_attributes(struct sqs_request *r)
         return false;
     bool is_content = (x.change.named & SUBSCRIPTION_CONTENT) != 0;
     if (is_content && !shows_change(&x) &&
-        (!change(r, &x, SQS_CHANGE_TRIAL) || !sns_await_forwarding(r, x.queue)))
+        (!change(r, &x, SQS_CHANGE_TRIAL) || !prepare_new_content(r, &x)))
         return false;
     if (!change(r, &x, SQS_CHANGE_FOR_REAL)) return false;
     /* It fails if a concurrent request has changed the subscription again. */

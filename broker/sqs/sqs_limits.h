@@ -2,6 +2,10 @@
 #ifndef FLOTILLA_BROKER_SQS_SQS_LIMITS_H
 #define FLOTILLA_BROKER_SQS_SQS_LIMITS_H
 
+/* Flotilla has no accounts or regions, but clients expect them in URLs and ARNs. */
+#define SQS_ACCOUNT "000000000000"
+#define SQS_DEFAULT_REGION "us-east-1"
+
 /* These are Amazon's. */
 enum {
     SQS_MESSAGE_BYTES_MAX = 1024 * 1024, /* the body and the attributes; also of a whole batch */

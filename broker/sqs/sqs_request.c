@@ -36,7 +36,7 @@ const char *sqs_request_arn_prefix_of(struct sqs_request *r, const char *service
     struct slice region = SLICE_NULL;
     if (end != NULL)
         region = sqs_text_last_part(slice_of(signature, (size_t)(end - signature)), '/');
-    if (!sqs_text_is_name(region)) region = slice_of_text("us-east-1");
+    if (!sqs_text_is_name(region)) region = slice_of_text(SQS_DEFAULT_REGION);
     return arena_printf(&r->arena, "arn:aws:%s:%.*s:" SQS_ACCOUNT ":", service, SQS_QUOTE(region));
 }
 

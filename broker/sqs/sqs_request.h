@@ -11,9 +11,6 @@
 #include "broker/sqs/sqs_limits.h"
 #include "common/config/staging_topic.h"
 
-/* Flotilla has no accounts, but clients expect one in URLs and ARNs. */
-#define SQS_ACCOUNT "000000000000"
-
 /* A copy of what the metadata had under the queue's names in the latest step. For a request of SNS, the
  * SNS topic takes the place of the queue, here and in sqs_call.h. It has no staging topic or group. */
 struct sqs_queue {

@@ -27,6 +27,9 @@ static const struct attribute {
     { "redrive_policy", FIELD(redrive_policy), NULL },
     { "owner", FIELD(owner), NULL },
     { "from", FIELD(from), NULL },
+    { "until", FIELD(until), NULL },
+    { "earlier_filter", FIELD(earlier_filter), NULL },
+    { "earlier_scope", FIELD(earlier_filters_body), "body" },
 };
 
 enum { ATTRIBUTES = sizeof attributes / sizeof *attributes };
@@ -117,10 +120,10 @@ static bool are_offsets(struct slice offsets)
     return true;
 }
 
-int64_t subscription_from_offset(struct slice from, int32_t partition)
+int64_t subscription_offset(struct slice offsets, int32_t partition)
 {
-    while (partition-- > 0) take_until(&from, ',');
-    return from.n > 0 ? take_offset(&from) : 0;
+    while (offsets.n > 0 && partition-- > 0) take_until(&offsets, ',');
+    return offsets.n > 0 ? take_offset(&offsets) : 0;
 }
 
 static bool fail(struct err *err, const char *reason, struct slice about)
@@ -158,7 +161,8 @@ bool subscription_change_next(struct slice *items, struct arena *a, struct subsc
     if (!topic_name_is_valid(out->to.topic)) return fail(err, "invalid topic name", out->to.topic);
     while (item.n > 0)
         if (!read_attribute(take_until(&item, '&'), a, out, err)) return false;
-    return are_offsets(out->to.from) || fail(err, "invalid offsets", out->to.from);
+    return (are_offsets(out->to.from) && are_offsets(out->to.until)) ||
+           fail(err, "invalid offsets for topic", out->to.topic);
 }
 
 static size_t count_items(struct slice list)
@@ -278,6 +282,28 @@ const char *subscription_change_text(const struct subscription_change *change, s
 
 /* ---- changing ---- */
 
+static void set_values(struct subscription *s, const struct subscription *to, unsigned named)
+{
+    for (size_t i = 0; i < ATTRIBUTES; i++)
+        if ((named & 1U << i) != 0) set_value(s, i, value_of(to, i));
+}
+
+/* `from` stays, because the later of two concurrent subscribers may have seen the feed advance. `until`
+ * changes only with the filter, so that a repeated change does not replace the earlier filter. */
+static void update(struct subscription *s, const struct subscription_change *item)
+{
+    unsigned different = subscription_differences(s, &item->to) & item->named;
+    if ((different & (SUBSCRIPTION_FILTER | SUBSCRIPTION_SCOPE)) != 0 &&
+        (item->named & SUBSCRIPTION_UNTIL) != 0) {
+        s->until = item->to.until;
+        s->earlier_filter = s->until.n > 0 ? s->filter : SLICE_NULL;
+        s->earlier_filters_body = s->until.n > 0 && s->filters_body;
+    }
+    set_values(s, &item->to,
+               item->named &
+                   ~(unsigned)(SUBSCRIPTION_FROM | SUBSCRIPTION_UNTIL | SUBSCRIPTION_EARLIER));
+}
+
 /* `all` has room for one more. */
 static enum status apply(struct subscriptions *all, enum topic_list_change change,
                          const struct subscription_change *item, struct err *err)
@@ -293,10 +319,10 @@ static enum status apply(struct subscriptions *all, enum topic_list_change chang
         return STATUS_NOT_FOUND;
     }
     if (found == NULL) all->at[all->n++] = (struct subscription){ .topic = item->to.topic };
-    /* The later of two concurrent subscribers may have seen the feed advance. */
-    unsigned named = found != NULL ? item->named & ~(unsigned)SUBSCRIPTION_FROM : item->named;
-    for (size_t i = 0; i < ATTRIBUTES; i++)
-        if ((named & 1U << i) != 0) set_value(&all->at[at], i, value_of(&item->to, i));
+    if (found != NULL)
+        update(&all->at[at], item);
+    else
+        set_values(&all->at[at], &item->to, item->named);
     return STATUS_OK;
 }
 

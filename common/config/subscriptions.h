@@ -35,6 +35,10 @@ struct subscription {
     /* The offsets at which it began, by partition and separated by commas. It forwards no record below
      * them, whatever a mirror, a restore or a reset makes of its progress. They never change. */
     struct slice from;
+    /* If the filter was changed while the subscription was behind: the log's ends at that time, written
+     * like `from`. The records below them get the earlier filter, which subscriptions_change keeps. */
+    struct slice until, earlier_filter;
+    bool earlier_filters_body;
 };
 
 struct subscriptions {
@@ -55,8 +59,8 @@ const char *subscriptions_text(const struct subscriptions *all, struct arena *a)
 bool subscriptions_next_topic(struct slice *list, struct slice *topic);
 bool subscriptions_have(struct slice list, struct slice topic);
 
-/* Reads `from`. A partition that was added later began at 0. */
-int64_t subscription_from_offset(struct slice from, int32_t partition);
+/* Reads `from` or `until`. It is 0 for a partition that was added later. */
+int64_t subscription_offset(struct slice offsets, int32_t partition);
 
 /* The same in every cluster. It is the last part of the subscription's ARN. */
 struct uuid subscription_id(struct slice queue, struct slice topic);
@@ -72,6 +76,8 @@ enum subscription_attribute {
     SUBSCRIPTION_REDRIVE_POLICY = 1 << 5,
     SUBSCRIPTION_OWNER = 1 << 6,
     SUBSCRIPTION_FROM = 1 << 7,
+    SUBSCRIPTION_UNTIL = 1 << 8,
+    SUBSCRIPTION_EARLIER = 1 << 9 | 1 << 10, /* its filter and its scope */
     /* These decide what the queue gets, so they must not change for records that still wait. */
     SUBSCRIPTION_CONTENT = SUBSCRIPTION_FILTER | SUBSCRIPTION_SCOPE | SUBSCRIPTION_ENVELOPE,
 };

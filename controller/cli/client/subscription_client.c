@@ -124,77 +124,107 @@ int subscription_check(struct cli *cli, const char *queue, const struct subscrip
     return append(cli, queue, change, true);
 }
 
+/* The ends of all partitions, as `from` and `until` have them. */
+static int list_ends(struct offsets *o, struct slice *out)
+{
+    struct text t = { 0 };
+    int failed = CLI_DONE;
+    for (uint32_t i = 0, n = o->place.partitions_n; failed == CLI_DONE && i < n; i++) {
+        int64_t offset = 0;
+        failed = offsets_find(o, (int32_t)i, TIMESTAMP_LATEST, &offset);
+        text_add(&t, "%s%" PRId64, i > 0 ? "," : "", offset);
+    }
+    *out = t.n > 0 ? arena_slice(&o->cli->arena, slice_of(t.at, t.n)) : SLICE_NULL;
+    text_close(&t);
+    return failed;
+}
+
 /* Adds the offsets at which the feed has just been opened. */
 static int add_start(struct cli *cli, struct brokers *b, const char *queue,
                      struct subscription_change *change)
 {
     struct offsets o;
-    struct text from = { 0 };
     int failed = offsets_open(&o, cli, b, arena_text(&cli->arena, change->to.topic), -1);
     o.feed_queue = queue;
-    for (uint32_t i = 0; failed == CLI_DONE && i < o.place.partitions_n; i++) {
-        int64_t offset = 0;
-        failed = offsets_find(&o, (int32_t)i, TIMESTAMP_LATEST, &offset);
-        text_add(&from, "%s%" PRId64, i > 0 ? "," : "", offset);
-    }
-    if (from.n > 0) change->to.from = arena_slice(&cli->arena, slice_of(from.at, from.n));
+    if (failed == CLI_DONE) failed = list_ends(&o, &change->to.from);
     change->named |= SUBSCRIPTION_FROM;
-    text_close(&from);
     offsets_close(&o);
     return failed;
 }
 
-/* How many records lie between the feed and the `n` ends. */
-static int count_waiting(struct offsets *feed, const int64_t *ends, uint32_t n, int64_t *out)
+/* How many records lie between the feed and those offsets. */
+static int count_waiting(struct offsets *feed, struct slice ends, int64_t *out)
 {
     int failed = offsets_look(feed);
     *out = 0;
-    for (uint32_t i = 0; failed == CLI_DONE && i < n; i++) {
-        int64_t offset = 0;
-        failed = offsets_find(feed, (int32_t)i, TIMESTAMP_LATEST, &offset);
-        if (offset < ends[i]) *out += ends[i] - offset;
+    for (int32_t i = 0; failed == CLI_DONE && (uint32_t)i < feed->place.partitions_n; i++) {
+        int64_t offset = 0, end = subscription_offset(ends, i);
+        failed = offsets_find(feed, i, TIMESTAMP_LATEST, &offset);
+        if (offset < end) *out += end - offset;
     }
     return failed;
 }
 
-static int await_ends(struct offsets *feed, const int64_t *ends, uint32_t n)
+/* Waits until the feed has passed the present ends of the topic, or is stalled before them. */
+static int await_feed(struct offsets *o, const char *queue, struct slice *ends, int64_t *waiting)
 {
-    struct cli *cli = feed->cli;
+    struct loop *loop = &o->cli->loop;
     uint64_t moved_ms = 0;
-    for (int64_t waiting, previous = -1;; previous = waiting) {
-        int failed = count_waiting(feed, ends, n, &waiting);
-        if (failed != CLI_DONE || waiting == 0) return failed;
-        if (waiting != previous) moved_ms = loop_now_ms(&cli->loop);
-        if (loop_now_ms(&cli->loop) - moved_ms > FEED_STALLED_MS)
-            return cli_fail(
-                cli, CLI_FAILED,
-                "nothing was changed, because the subscription is stalled %" PRId64
-                " record%s behind; see flotilla cluster status, or skip %s with flotilla group reset %s %s --to end",
-                waiting, waiting == 1 ? "" : "s", waiting == 1 ? "it" : "them",
-                feed_group_of(cli, feed->feed_queue), feed->topic);
-        loop_pause(&cli->loop, PAUSE_MS);
+    int failed = list_ends(o, ends);
+    o->feed_queue = queue;
+    for (int64_t previous = -1; failed == CLI_DONE; previous = *waiting) {
+        failed = count_waiting(o, *ends, waiting);
+        if (*waiting != previous) moved_ms = loop_now_ms(loop);
+        if (*waiting == 0 || loop_now_ms(loop) - moved_ms > FEED_STALLED_MS) break;
+        loop_pause(loop, PAUSE_MS);
     }
+    return failed;
+}
+
+static int fail_stalled(const struct offsets *feed, int64_t waiting)
+{
+    return cli_fail(
+        feed->cli, CLI_FAILED,
+        "nothing was changed, because the subscription is stalled %" PRId64
+        " record%s behind; see flotilla cluster status, or give %s up with flotilla queue unsubscribe %s %s --drop-backlog",
+        waiting, waiting == 1 ? "" : "s", waiting == 1 ? "it" : "them", feed->feed_queue,
+        feed->topic);
 }
 
 int subscription_await(struct cli *cli, struct brokers *b, const char *queue, const char *topic)
 {
     struct offsets o;
-    offsets_see(&o, cli, b, topic, loop_now_ms(&cli->loop) + cli->timeout_ms);
-    uint32_t n = o.place.partitions_n;
-    int64_t *ends = arena_array(&cli->arena, n + 1, sizeof *ends);
+    struct slice ends;
+    int64_t waiting = 0;
     int failed = CLI_DONE;
-    ASSERT(ends != NULL);
-    for (uint32_t i = 0; failed == CLI_DONE && i < n; i++)
-        failed = offsets_find(&o, (int32_t)i, TIMESTAMP_LATEST, &ends[i]);
-    o.feed_queue = queue;
+    offsets_see(&o, cli, b, topic, loop_now_ms(&cli->loop) + cli->timeout_ms);
     /* The owner of a queue may leave a topic that it can no longer describe. */
-    if (n == 0)
+    if (o.place.partitions_n == 0)
         cli_warn(
             cli,
             "cannot describe topic %s, so the queue will not get the records that still wait there",
             cli_name(cli, topic));
-    else if (failed == CLI_DONE)
-        failed = await_ends(&o, ends, n);
+    else
+        failed = await_feed(&o, queue, &ends, &waiting);
+    if (failed == CLI_DONE && waiting > 0) failed = fail_stalled(&o, waiting);
+    offsets_close(&o);
+    return failed;
+}
+
+/* The setting has room for only one earlier filter, and for no earlier envelope. */
+int subscription_prepare(struct cli *cli, struct brokers *b, const char *queue,
+                         const struct subscription *stored, struct subscription_change *change)
+{
+    struct offsets o;
+    struct slice ends = SLICE_NULL;
+    int64_t waiting = 0;
+    int failed = offsets_open(&o, cli, b, arena_text(&cli->arena, stored->topic), -1);
+    if (failed == CLI_DONE) failed = await_feed(&o, queue, &ends, &waiting);
+    change->to.until = waiting > 0 ? ends : SLICE_NULL;
+    change->named |= SUBSCRIPTION_UNTIL;
+    if (failed == CLI_DONE && waiting > 0 && change->to.has_envelope == stored->has_envelope)
+        failed = count_waiting(&o, stored->until, &waiting);
+    if (failed == CLI_DONE && waiting > 0) failed = fail_stalled(&o, waiting);
     offsets_close(&o);
     return failed;
 }

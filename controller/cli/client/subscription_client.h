@@ -22,9 +22,12 @@ int subscription_check(struct cli *cli, const char *queue,
 /* Subscribes from the topic's end, or changes the named attributes. It is safe to repeat. */
 int subscription_apply(struct cli *cli, struct brokers *b, const char *queue,
                        const struct subscription_change *change);
-/* Waits until the queue has what the topic holds now, and fails if the subscription is stalled. Call it
- * before a change of SUBSCRIPTION_CONTENT, and before a removal. */
+/* Before a removal: waits until the queue has what the topic holds now, and fails if the subscription is
+ * stalled. */
 int subscription_await(struct cli *cli, struct brokers *b, const char *queue, const char *topic);
+/* The same before a change of SUBSCRIPTION_CONTENT, except that a stalled backlog can keep its filter. */
+int subscription_prepare(struct cli *cli, struct brokers *b, const char *queue,
+                         const struct subscription *stored, struct subscription_change *change);
 /* Also forgets the subscription's progress. It is safe to repeat. */
 int subscription_remove(struct cli *cli, struct brokers *b, const char *queue, struct slice topic,
                         bool validate_only);

@@ -137,6 +137,34 @@ def test_a_new_subscription_gets_no_earlier_message(sns, sqs, end):
     assert bodies(receive(sqs, end)) == ["later"]
 
 
+def test_a_delayed_message_outlasts_its_subscription_and_is_counted(sns, sqs, name):
+    sqs.set_queue_attributes(QueueUrl=name, Attributes={"DelaySeconds": "900"})
+    arn = subscribe(sns, name, name, **RAW)
+    sns.publish(TopicArn=topic_arn(name), Message="late")
+    sns.unsubscribe(SubscriptionArn=arn)
+    assert attributes(sqs, name)["ApproximateNumberOfMessagesDelayed"] == "1"
+
+
+def test_a_full_queue_gets_its_backlog_under_the_filter_of_its_time(cluster, sns, sqs, name):
+    arn = subscribe(sns, name, name, FilterPolicy='{"v": ["1"]}', **RAW)
+    cluster.flotilla("topic", "config", name, "--set", "retention.bytes=1")
+    sqs.send_message(QueueUrl=name, MessageBody="full")
+    for when in ("before", "after"):
+        for v in "12":
+            sns.publish(TopicArn=topic_arn(name), Message=when + v, MessageAttributes=string_attributes(v=v))
+        sns.set_subscription_attributes(SubscriptionArn=arn, AttributeName="FilterPolicy", AttributeValue='{"v": ["2"]}')
+    assert "--drop-backlog" in error_of(sns.delete_topic, TopicArn=topic_arn(name))
+    cluster.flotilla("topic", "config", name, "--set", "retention.bytes=-1")
+    sns.delete_topic(TopicArn=topic_arn(name))
+    assert bodies(receive(sqs, name, 3)) == ["after2", "before1", "full"]
+
+
+def test_an_envelope_names_its_topic_after_the_cli_has_subscribed(cluster, sns, sqs, name):
+    cluster.flotilla("queue", "subscribe", name, f"{name}.sns", "--delivery", "envelope")
+    sns.publish(TopicArn=topic_arn(name), Message="m")
+    assert json.loads(receive(sqs, name)[0]["Body"])["TopicArn"] == topic_arn(name)
+
+
 def test_attributes_and_tags_of_a_topic_read_back(sns):
     wanted = {"DisplayName": "Größe", "Policy": policy_for("q", "t"), "SQSSuccessFeedbackSampleRate": "0"}
     request = {"Name": "described", "Attributes": wanted | {"FifoTopic": "false"}, "Tags": [{"Key": "a", "Value": "1"}]}

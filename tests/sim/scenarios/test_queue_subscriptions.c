@@ -293,23 +293,36 @@ static void expect_refusal_while_stalled(const char *command)
     assert_non_null(strstr(op.error, "stalled 2 records behind"));
 }
 
-TEST(a_stalled_subscription_neither_changes_nor_ends_until_its_backlog_is_sent_or_skipped)
+TEST(the_backlog_of_a_stalled_subscription_keeps_its_filter)
 {
     begin_scene();
     RUN("queue subscribe q t --filter {\"kind\":[\"a\"]}");
     fill_queue("q");
-    publish("t", "aa");
-    expect_refusal_while_stalled("queue subscribe q t --filter {\"kind\":[\"b\"]}");
-    expect_refusal_while_stalled("queue unsubscribe q t --yes");
-    RUN("topic config q --set retention.bytes=-1");
-    RUN("queue subscribe q t --filter {\"kind\":[\"b\"]}");
-    assert_string_equal(values_of("q"), "_aa");
-    RUN("topic config q --set retention.bytes=1");
+    publish("t", "a");
     flotilla_run(HERE->f, FORWARD_MS);
-    publish("t", "bb");
+    publish("t", "a");
+    RUN("queue subscribe q t --filter {\"kind\":[\"b\"]}");
+    RUN("queue subscribe q t --filter {\"kind\":[\"b\"]}");
+    publish("t", "ab");
+    expect_refusal_while_stalled("queue subscribe q t --filter {\"kind\":[\"c\"]}");
+    restart_broker(NULL); /* the leader forgets its matches */
+    RUN("topic config q --set retention.bytes=-1");
+    expect_values("q", "_aab");
+    RUN("queue subscribe q t --filter {\"kind\":[\"a\"]}");
+    RUN("group reset q.sqs-feed t --to earliest --yes");
+    expect_values("q", "_aabaaa");
+}
+
+TEST(a_stalled_subscription_ends_only_if_its_backlog_is_given_up)
+{
+    begin_scene();
+    RUN("queue subscribe q t");
+    fill_queue("q");
+    publish("t", "ab");
     expect_refusal_while_stalled("queue unsubscribe q t --yes");
-    RUN("group reset q.sqs-feed t --to end --yes");
-    RUN("queue unsubscribe q t --yes");
+    RUN("queue unsubscribe q t --yes --drop-backlog");
+    RUN("topic config q --set retention.bytes=-1");
+    expect_values("q", "_");
 }
 
 TEST(more_full_queues_than_ordinary_intents_delay_no_other_and_survive_a_restart)

@@ -21,7 +21,7 @@ int run_queue_subscribe(struct cli *cli, const struct args *args)
                      (subscription_differences(stored, &change.to) & SUBSCRIPTION_CONTENT) != 0;
     if (must_wait || args_is_dry_run(args)) failed = subscription_check(cli, queue, &change);
     if (failed == CLI_DONE && !args_is_dry_run(args)) {
-        if (must_wait) failed = subscription_await(cli, b, queue, topic);
+        if (must_wait) failed = subscription_prepare(cli, b, queue, stored, &change);
         if (failed == CLI_DONE) failed = subscription_apply(cli, b, queue, &change);
     }
     if (failed != CLI_DONE) return failed;
@@ -54,7 +54,7 @@ static void warn_of_backlog(struct cli *cli, struct brokers *b, const char *queu
     if (lag > 0)
         cli_warn(cli,
                  "the subscription is %" JSON_INTEGER_FORMAT
-                 " record%s behind; it ends only after it has caught up",
+                 " record%s behind; the queue will not get those that match",
                  lag, lag == 1 ? "" : "s");
 }
 
@@ -73,12 +73,13 @@ int run_queue_unsubscribe(struct cli *cli, const struct args *args)
                         queue, cli_name(cli, topic));
     failed = subscription_remove(cli, b, queue, slice_of_text(topic), true);
     if (failed != CLI_DONE) return failed;
-    warn_of_backlog(cli, b, queue, topic);
+    bool drops_backlog = args_has(args, "drop-backlog");
+    if (drops_backlog) warn_of_backlog(cli, b, queue, topic);
     if (!args_is_dry_run(args)) {
         if (!confirm_for_topics(cli, args->positionals, 2, "Unsubscribe queue %s from topic %s?",
                                 queue, topic))
             return CLI_FAILED;
-        failed = subscription_await(cli, b, queue, topic);
+        if (!drops_backlog) failed = subscription_await(cli, b, queue, topic);
         if (failed == CLI_DONE)
             failed = subscription_remove(cli, b, queue, slice_of_text(topic), false);
         if (failed != CLI_DONE) return failed;
