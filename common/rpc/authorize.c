@@ -3,6 +3,7 @@
 #include "common/activity/activity.h"
 #include <stdio.h>
 
+#include "common/base/queue_names.h"
 #include "common/rpc/gate.h"
 #include "common/rpc/service.h"
 #include "common/security/audit.h"
@@ -60,8 +61,18 @@ static bool is_from_client(const struct request *r, struct slice name)
            r->forwarded == NULL && activity_is_connected_client(r->client);
 }
 
-bool request_may(const struct request *r, enum acl_operation operation, enum acl_resource_type type,
-                 struct slice name)
+/* A feed group decides which records a queue gets, and has no members that could protect it. Whoever
+ * changes it therefore needs what a subscriber needs on the queue. Empty for any other action. */
+static struct slice queue_affected(enum acl_operation operation, enum acl_resource_type type,
+                                   struct slice name)
+{
+    bool is_change = operation != ACL_OP_DESCRIBE && operation != ACL_OP_DESCRIBE_CONFIGS;
+    return type == ACL_RESOURCE_GROUP && is_change ? queue_name_before(name, FEED_GROUP_SUFFIX)
+                                                   : SLICE_NULL;
+}
+
+static bool check_named(const struct request *r, enum acl_operation operation,
+                        enum acl_resource_type type, struct slice name)
 {
     return check(r, (struct authorizer_action){ .operation = operation,
                                                 .resource_type = type,
@@ -69,10 +80,23 @@ bool request_may(const struct request *r, enum acl_operation operation, enum acl
                                                 .is_name_from_client = is_from_client(r, name) });
 }
 
+bool request_may(const struct request *r, enum acl_operation operation, enum acl_resource_type type,
+                 struct slice name)
+{
+    struct slice queue = queue_affected(operation, type, name);
+    return check_named(r, operation, type, name) &&
+           (queue.n == 0 || (check_named(r, ACL_OP_WRITE, ACL_RESOURCE_TOPIC, queue) &&
+                             check_named(r, ACL_OP_ALTER_CONFIGS, ACL_RESOURCE_TOPIC, queue)));
+}
+
 bool request_may_quietly(const struct request *r, enum acl_operation operation,
                          enum acl_resource_type type, struct slice name)
 {
-    return verdict_on(r, operation, type, name) != AUTHORIZER_DENIED;
+    struct slice queue = queue_affected(operation, type, name);
+    return verdict_on(r, operation, type, name) != AUTHORIZER_DENIED &&
+           (queue.n == 0 ||
+            (verdict_on(r, ACL_OP_WRITE, ACL_RESOURCE_TOPIC, queue) != AUTHORIZER_DENIED &&
+             verdict_on(r, ACL_OP_ALTER_CONFIGS, ACL_RESOURCE_TOPIC, queue) != AUTHORIZER_DENIED));
 }
 
 bool request_may_any_topic(const struct request *r, enum acl_operation operation)
