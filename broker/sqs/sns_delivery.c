@@ -8,6 +8,8 @@
 #include "common/base/time_text.h"
 #include "common/base/utf8.h"
 #include "common/config/topic.h"
+#include "proto/feed_header.h"
+#include "proto/schema_frame.h"
 
 /* ---- the input of filters ---- */
 
@@ -22,6 +24,15 @@ static bool set_type(struct filter_attribute *x, struct slice type)
               : sqs_attribute_has_type(&typed, "String.Array") ? FILTER_ATTRIBUTE_ARRAY
                                                                : FILTER_ATTRIBUTE_STRING;
     return !sqs_attribute_has_type(&typed, "Binary");
+}
+
+/* A schema registry's serializer may put the schema's id before the JSON. */
+static struct slice payload_of(const struct record *r)
+{
+    struct schema_frame frame;
+    bool is_framed = r->value.n > 0 && r->value.at[0] == SCHEMA_MAGIC_ID &&
+                     schema_frame_parse(r, RECORD_VALUE, &frame) == SCHEMA_FRAME_FOUND;
+    return is_framed ? frame.payload : r->value;
 }
 
 struct filter_input *sns_delivery_filter_input(const struct record *r, struct arena *a)
@@ -45,7 +56,7 @@ struct filter_input *sns_delivery_filter_input(const struct record *r, struct ar
     }
     if (!slice_is_null(r->key))
         all[n++] = (struct filter_attribute){ slice_of_text(SQS_KEY_ATTRIBUTE), r->key, plain };
-    return filter_input_new(all, n, r->value, a);
+    return filter_input_new(all, n, payload_of(r), a);
 }
 
 /* ---- raw delivery ---- */
@@ -68,7 +79,21 @@ static bool is_copied(struct slice key, const struct sns_delivery *d)
 {
     if (slice_equal_text(key, HEADER_DEDUP_ID)) return d->is_fifo_topic && d->is_fifo_queue;
     return !slice_has_prefix(key, SQS_DEAD_LETTER_PREFIX) &&
-           !slice_equal_text(key, SQS_HEADER_SENT) && !slice_equal_text(key, SQS_HEADER_SUBJECT);
+           !slice_equal_text(key, FEED_HEADER_TOPIC) && !slice_equal_text(key, SQS_HEADER_SENT) &&
+           !slice_equal_text(key, SQS_HEADER_SUBJECT);
+}
+
+/* Gives the copy the headers in `take_w`, and then the name of its topic. */
+static struct record finish_headers(struct record copy, struct writer *take_w,
+                                    const struct sns_delivery *d, struct arena *a)
+{
+    record_header_encode(take_w, slice_of_text(FEED_HEADER_TOPIC), slice_of_text(d->topic));
+    copy.headers_n++;
+    struct buf *encoded = writer_finish_buf(take_w);
+    copy.headers = arena_slice(a, buf_slice(encoded));
+    buf_unref(encoded);
+    writer_close(take_w);
+    return copy;
 }
 
 static struct record raw_copy(const struct record *original, const struct sns_delivery *d,
@@ -86,11 +111,7 @@ static struct record raw_copy(const struct record *original, const struct sns_de
         record_header_encode(&w, h.key, h.value);
         copy.headers_n++;
     }
-    struct buf *encoded = writer_finish_buf(&w);
-    copy.headers = arena_slice(a, buf_slice(encoded));
-    buf_unref(encoded);
-    writer_close(&w);
-    return copy;
+    return finish_headers(copy, &w, d, a);
 }
 
 /* ---- the envelope ---- */
@@ -169,7 +190,11 @@ static struct record record_of(struct sqs_message m, const struct sns_delivery *
     m.sent_ms = 0; /* the time of its delivery counts */
     if (m.is_fifo && !d->is_fifo_queue) m.group_id = SLICE_NULL;
     m.is_fifo &= d->is_fifo_queue;
-    return sqs_record_of_message(&m, a);
+    struct record copy = sqs_record_of_message(&m, a);
+    struct writer w;
+    writer_init(&w, NULL);
+    write_raw(&w, copy.headers);
+    return finish_headers(copy, &w, d, a);
 }
 
 static struct record enveloped_copy(const struct record *original, const struct sns_delivery *d,
@@ -183,11 +208,11 @@ static struct record enveloped_copy(const struct record *original, const struct 
 
 /* ---- records that cannot be delivered ---- */
 
-static bool fits(const struct record *r, const struct sns_delivery *d)
+static bool fits(const struct record *r)
 {
     struct writer measure = writer_counting();
     record_encode(&measure, r, r->timestamp_ms, 0);
-    return d->batch_bytes_max == 0 || BATCH_HEADER_BYTES + measure.size_bytes <= d->batch_bytes_max;
+    return measure.size_bytes <= SNS_DELIVERY_BYTES_MAX;
 }
 
 /* In a FIFO queue it stays in the original's group, unless that is not known. */
@@ -210,5 +235,5 @@ struct record sns_delivery_compose(const struct record *original, const struct s
 {
     if (original == NULL) return notice_of(NULL, d, a);
     struct record copy = d->is_raw ? raw_copy(original, d, a) : enveloped_copy(original, d, a);
-    return fits(&copy, d) ? copy : notice_of(original, d, a);
+    return fits(&copy) ? copy : notice_of(original, d, a);
 }

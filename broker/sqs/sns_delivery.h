@@ -12,6 +12,10 @@
 /* Make it once for each record, and give it to the filters of all subscriptions. */
 struct filter_input *sns_delivery_filter_input(const struct record *r, struct arena *a);
 
+/* A larger copy becomes a notice that says where the original is. As for dead letters, the queue's
+ * max.message.bytes does not apply: it limits compressed batches, and the topic has admitted this one. */
+enum { SNS_DELIVERY_BYTES_MAX = 16 << 20 };
+
 struct sns_delivery {
     /* Where the original is. */
     const char *topic;
@@ -23,8 +27,6 @@ struct sns_delivery {
     struct slice topic_arn; /* for the envelope */
     struct slice queue;     /* its name */
     bool is_fifo_queue;
-    /* The queue's max.message.bytes, or 0 for no limit. A copy that would not fit into a batch of
-     * that size becomes a notice that says where the original is. */
     size_t batch_bytes_max;
 };
 

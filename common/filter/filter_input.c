@@ -271,6 +271,12 @@ struct filter_field *filter_input_root(struct filter_input *input, enum filter_s
     return root->is_indexed ? root : NULL;
 }
 
+bool message_filter_can_read(const struct message_filter *f, struct filter_input *input)
+{
+    return f->scope != FILTER_ON_BODY || message_filter_is_empty(f) || slice_is_null(input->body) ||
+           filter_input_root(input, FILTER_ON_BODY) != NULL;
+}
+
 static struct filter_field *child_of(struct filter_field *parent, struct slice name)
 {
     if (parent->children_n == 0) return NULL;

@@ -209,7 +209,7 @@ static const struct match_type {
     { "exists", compile_exists, .can_be_negated = false },
     { "numeric", compile_numeric, .can_be_negated = false },
     { "prefix", compile_prefix, .can_be_negated = true },
-    { "suffix", compile_suffix, .can_be_negated = false },
+    { "suffix", compile_suffix, .can_be_negated = true },
     { "wildcard", compile_wildcard, .can_be_negated = true },
 };
 

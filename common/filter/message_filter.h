@@ -34,6 +34,9 @@ const struct message_filter *message_filter_compile(struct slice policy, enum fi
                                                     struct arena *a, struct err *err);
 bool message_filter_is_empty(const struct message_filter *f);
 bool message_filter_matches(const struct message_filter *f, struct filter_input *input);
+/* False if the filter reads the body, and that is no JSON object. A null body is a tombstone, which
+ * has nothing to read. */
+bool message_filter_can_read(const struct message_filter *f, struct filter_input *input);
 
 enum filter_attribute_type {
     FILTER_ATTRIBUTE_STRING,

@@ -85,9 +85,12 @@ TEST(each_queue_gets_its_own_id_and_a_repeated_delivery_the_same)
 TEST(a_record_that_the_queue_cannot_hold_becomes_a_notice_in_its_group)
 {
     struct record r = published_record("job", true);
-    struct sns_delivery d = { .is_fifo_topic = true,
-                              .is_fifo_queue = true,
-                              .batch_bytes_max = 100 };
+    struct sns_delivery d = { .is_fifo_topic = true, .is_fifo_queue = true, .is_raw = true };
+    char *large =
+        memset(arena_alloc(&delivery_arena, SNS_DELIVERY_BYTES_MAX), 'x', SNS_DELIVERY_BYTES_MAX);
+    r.value = slice_of(large, 1500000);
+    assert_int_equal(delivered_message(&r, d).body.n, r.value.n);
+    r.value.n = SNS_DELIVERY_BYTES_MAX;
     struct sqs_message m = delivered_message(&r, d);
     assert_true(slice_has_suffix(m.body, "for the queue: topic=orders.sns partition=0 offset=7"));
     assert_true(slice_equal_text(m.group_id, "group"));
@@ -117,5 +120,30 @@ TEST(filters_see_the_names_and_types_that_were_published)
     assert_false(record_matches("{\"text\":[5]}", &r));
     assert_false(record_matches("{\"blob\":[{\"exists\":true}]}", &r));
     assert_false(record_matches("{\"sqs:id\":[{\"exists\":true}]}", &r));
+    arena_close(&delivery_arena);
+}
+
+TEST(a_body_filter_reads_json_behind_a_schema_id_and_knows_what_it_cannot_read)
+{
+    static const char json[] = "\0\0\0\0\1{\"kind\":\"paid\"}", avro[] = "\0\0\0\0\1\bpaid";
+    const struct {
+        struct slice value;
+        bool matches, is_readable;
+    } cases[] = {
+        { slice_of(json, sizeof json - 1), true, true },
+        { slice_of(avro, sizeof avro - 1), false, false },
+        { slice_of(json, 3), false, false },
+        { slice_of_text("{}"), false, true },
+        { SLICE_NULL, false, true },
+    };
+    arena_init(&delivery_arena, SIZE_MAX);
+    const struct message_filter *f = message_filter_compile(slice_of_text("{\"kind\":[\"paid\"]}"),
+                                                            FILTER_ON_BODY, &delivery_arena, NULL);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct filter_input *input =
+            sns_delivery_filter_input(&(struct record){ .value = cases[i].value }, &delivery_arena);
+        assert_int_equal(message_filter_matches(f, input), cases[i].matches);
+        assert_int_equal(message_filter_can_read(f, input), cases[i].is_readable);
+    }
     arena_close(&delivery_arena);
 }
