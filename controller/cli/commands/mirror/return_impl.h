@@ -106,6 +106,14 @@ void return_read_staging_topics(struct mirror_return *r, struct remote *standby)
 struct int64_array return_staged_ends(struct mirror_return *r, const char *target);
 /* Whether a broker has written the record for such a message. */
 bool return_is_repeated(const struct int64_array *staged_ends, const struct record *record);
+/* Sets each element of `out` to the standby's subscriptions of that queue, or of that staging topic's queue.
+ * They are in r->arena, and empty for any other topic. It needs r->standby. */
+struct return_topics;
+int return_read_subscriptions(struct mirror_return *r, struct cli *cli,
+                              const struct return_topics *topics, struct slice *out);
+/* Whether one of those subscriptions has forwarded the record, from a topic that the mirror has copied. */
+bool return_is_forwarded(const struct mirror_return *r, struct slice subscriptions,
+                         int64_t producer_id, const struct record *record);
 
 /* ---- return_queues.c ---- */
 

@@ -20,9 +20,11 @@ struct tail_output {
 };
 
 struct tail_file {
+    const struct mirror_return *r;
     const char *topic;
     struct tail_output parts[TAIL_PARTS];
     struct int64_array staged_ends;
+    struct slice subscriptions;
     bool is_complete;
     /* By partition: the offsets from its begin offset up to here came from the standby, which has them. */
     const struct describe_mirrors_partition *partitions;
@@ -80,8 +82,9 @@ static bool write_record(void *arg, struct consume_range *range, const struct re
     char *line = json_dumps(tree, JSON_COMPACT);
     ASSERT(line != NULL);
     const struct slice pieces[] = { slice_of_text(line), slice_of_text("\n") };
-    struct tail_output *o =
-        &f->parts[return_is_repeated(&f->staged_ends, record) ? TAIL_REPEATED : TAIL_TO_REPLAY];
+    bool is_repeated = return_is_forwarded(f->r, f->subscriptions, range->producer_id, record) ||
+                       return_is_repeated(&f->staged_ends, record);
+    struct tail_output *o = &f->parts[is_repeated ? TAIL_REPEATED : TAIL_TO_REPLAY];
     if (f->status == STATUS_OK) f->status = env_file_writev(o->file, pieces, 2, o->size_bytes);
     o->size_bytes += pieces[0].n + 1;
     o->records++;
@@ -225,7 +228,8 @@ static void open_file(struct mirror_return *r, struct env *env,
     static const char *const suffixes[TAIL_PARTS] = { "jsonl", "repeated" };
     char id[UUID_TEXT_SIZE];
     uuid_to_text(t->topic_id, id);
-    *f = (struct tail_file){ .topic = arena_text(&r->arena, t->name),
+    *f = (struct tail_file){ .r = r,
+                             .topic = arena_text(&r->arena, t->name),
                              .partitions = t->partitions.at };
     f->staged_ends = return_staged_ends(r, f->topic);
     for (size_t i = 0; i < TAIL_PARTS && f->status == STATUS_OK; i++) {
@@ -255,7 +259,9 @@ static int close_file(struct mirror_return *r, struct cli *cli, struct tail_file
 int return_save_tails(struct mirror_return *r, struct cli *cli, struct return_topics *topics,
                       struct err *why)
 {
+    struct slice subscriptions[RETURN_TOPICS_AT_ONCE] = { 0 };
     int result = return_prepare_directory(r, cli);
+    if (result == CLI_DONE) result = return_read_subscriptions(r, cli, topics, subscriptions);
     if (result != CLI_DONE) return result;
     struct saving *s = calloc(1, sizeof *s);
     size_t saved_n = 0;
@@ -264,6 +270,7 @@ int return_save_tails(struct mirror_return *r, struct cli *cli, struct return_to
     s->topics = topics;
     for (size_t i = 0; i < topics->n; i++) {
         open_file(r, cli->opts->env, topics->at[i], &s->files[i]);
+        s->files[i].subscriptions = subscriptions[i];
         s->starts[i] =
             (struct log_pair){ s->files[i].topic, .partitions_n = topics->at[i]->partitions.n };
     }
