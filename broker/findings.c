@@ -3,6 +3,7 @@
 #include "broker/broker.h"
 #include "broker/lag/lag.h"
 #include "broker/share/share_unattended.h"
+#include "broker/share/subscription_findings.h"
 #include "broker/staging/staging_findings.h"
 #include "common/activity/client_findings.h"
 #include "common/rpc/request_activity.h"
@@ -23,6 +24,7 @@ void findings_report(const struct broker *b, struct arena *a, struct broker_hear
     list_coordinated(b, a, &q->coordinated);
     bool knows_groups = lag_add_findings(b->lag, &ps);
     bool knows_queues = share_unattended_add_findings(b->shares, b->arrivals, &ps);
+    subscription_findings_add(b->shares, &ps);
     staging_findings_add(b->staging, b->arrivals, b->config->group_lag_limit_ms, &ps);
     floods_add_findings(service_activity(b->node.service), (int32_t)b->config->node_id,
                         env_now_ms(b->env), &ps);

@@ -210,6 +210,29 @@ static enum forward_wait lane_report(struct lane *lane)
     return wait;
 }
 
+/* A topic can have 1,000 subscribers, so the wait of one is not reported as that of the partition. */
+static bool is_stalled_feed(const struct lane *lane)
+{
+    enum forward_wait wait = lane->reported;
+    if (wait == FORWARD_WAIT_NONE || wait == FORWARD_WAIT_SOURCE_UNREADABLE) return false;
+    return lane->is_feed || wait == FORWARD_WAIT_FILTER_INVALID ||
+           wait == FORWARD_WAIT_SUBSCRIPTION_INVALID || wait == FORWARD_WAIT_FEED_GROUP_UNAVAILABLE;
+}
+
+void forwarder_each_stalled_feed(const struct partition *p,
+                                 void (*visit)(void *arg, const char *target,
+                                               enum forward_wait why),
+                                 void *arg)
+{
+    const struct forwarding *x = partition_extension(p, EXTENSION_FORWARD);
+    if (x == NULL || !x->is_leading) return;
+    LIST_FOR_EACH(node, &x->lanes)
+    {
+        const struct lane *lane = LIST_ENTRY(node, struct lane, node);
+        if (is_stalled_feed(lane)) visit(arg, lane->target, lane->reported);
+    }
+}
+
 static void on_retry(struct env_timer *t)
 {
     struct forwarding *x = CONTAINER_OF(t, struct forwarding, retry);
@@ -222,7 +245,7 @@ static void on_retry(struct env_timer *t)
             continue;
         }
         enum forward_wait wait = lane_report(lane);
-        if (first_wait == FORWARD_WAIT_NONE) first_wait = wait;
+        if (first_wait == FORWARD_WAIT_NONE && !is_stalled_feed(lane)) first_wait = wait;
         lane->is_wanted = false;
     }
     partition_set_forward_wait(x->partition, first_wait);

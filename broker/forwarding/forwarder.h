@@ -132,6 +132,12 @@ bool forwarder_is_ready(struct partition *p, enum extension_kind source, struct 
  * log and in `flotilla cluster status`. `on_ready` follows, and the report ends unless it is repeated
  * from there. */
 void forwarder_report_wait(struct partition *p, struct slice target, enum forward_wait reason);
+/* Visits the targets of the subscriptions that wait. partition_forward_wait leaves those out, unless
+ * the partition cannot be read. */
+void forwarder_each_stalled_feed(const struct partition *p,
+                                 void (*visit)(void *arg, const char *target,
+                                               enum forward_wait why),
+                                 void *arg);
 /* Step 1. The intent is copied, and has 1 to FORWARD_ITEMS_MAX items. True: `take` follows unless
  * leadership is lost. False: nothing happened, and `on_ready` follows. Not from `apply_*`. */
 bool forwarder_submit(struct partition *p, const struct forward_intent *intent);

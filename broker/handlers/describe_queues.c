@@ -18,6 +18,7 @@
 #include "broker/share/share_findings.h"
 #include "broker/share/share_survey.h"
 #include "broker/share/share_unattended.h"
+#include "broker/share/subscription_findings.h"
 #include "broker/staging/staging_query.h"
 #include "common/base/order.h"
 
@@ -109,8 +110,8 @@ static void add_share(struct description *x, struct describe_queues_topic *topic
     if (d != NULL) share.full_window = share_findings_full_window(d);
     if (d != NULL && counts.blocked > 0)
         share.crowding_records = share_counts_longest_key(d, &share.crowding_offset);
-    struct problems ps = { .arena = &x->request->arena,
-                           .list = &share.findings };
+    struct problems ps = { .arena = &x->request->arena, .list = &share.findings };
+    subscription_findings_describe(x->broker->shares, p, share.group_id, &ps);
     share.wait = slice_is_null(share.group_id) ? NULL : arena_alloc(ps.arena, sizeof *share.wait);
     if (share.wait != NULL)
         *share.wait =

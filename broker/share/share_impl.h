@@ -17,6 +17,7 @@
 #include "broker/share/share_survey.h"
 #include "broker/share/share_unattended.h"
 #include "broker/share/share_window.h"
+#include "broker/share/subscription_findings.h"
 #include "common/config/group.h"
 
 enum { SHARE_FIRST_ATTEMPT_ALONE = 5 };
@@ -28,6 +29,7 @@ enum share_counter {
     SHARE_COUNT_DISCARDED,
     SHARE_COUNT_DEAD_REJECTED,
     SHARE_COUNT_DEAD_EXHAUSTED,
+    SHARE_COUNT_UNREADABLE, /* only for a feed group */
     SHARE_COUNTERS
 };
 
@@ -41,6 +43,7 @@ struct share_service {
     struct share_losses losses;
     struct share_findings_scan scan;
     struct share_unattended unattended;
+    struct unreadable_bodies unreadable;
     struct metric_family *counter_families[SHARE_COUNTERS];
     uint64_t counters_version; /* of the metadata, when the counters of deleted topics last ended */
     struct env_timer handover_timer;

@@ -4,7 +4,15 @@
 #include "broker/share/share_impl.h"
 #include "common/base/metrics_drop.h"
 
-enum family { ACKNOWLEDGEMENTS, LOCK_TIMEOUTS, EXPIRED, DISCARDED, DEAD_LETTERS, FAMILIES };
+enum family {
+    ACKNOWLEDGEMENTS,
+    LOCK_TIMEOUTS,
+    EXPIRED,
+    DISCARDED,
+    DEAD_LETTERS,
+    UNREADABLE,
+    FAMILIES
+};
 
 static const struct {
     const char *name, *help;
@@ -29,6 +37,10 @@ static const struct {
                        "Records that a share group sent to its dead-letter topic, by reason: "
                        "rejected or delivery_limit.",
                        { "group", "topic", "reason" } },
+    [UNREADABLE] = { "subscription_records_unreadable_total",
+                     "Records that a subscription's body filter passed over because their value is "
+                     "no JSON object.",
+                     { "group", "topic" } },
 };
 
 static const struct {
@@ -45,6 +57,7 @@ static const struct {
     [SHARE_COUNT_DISCARDED] = { DISCARDED, NULL },
     [SHARE_COUNT_DEAD_REJECTED] = { DEAD_LETTERS, "rejected" },
     [SHARE_COUNT_DEAD_EXHAUSTED] = { DEAD_LETTERS, "delivery_limit" },
+    [SHARE_COUNT_UNREADABLE] = { UNREADABLE, NULL },
 };
 
 const char *share_group_text(const struct share_delivery *d, char out[GROUP_ID_LABEL_SIZE])
@@ -125,7 +138,8 @@ void share_metrics_begin(const struct share_delivery *d)
     struct share_service *s = d->owner->service;
     if (s->counters_version != cluster_version(s->opts.cluster)) end_counters_of_deleted_topics(s);
     for (int each = SHARE_ACK_TYPES; each < SHARE_COUNTERS; each++)
-        (void)series_of(d, (enum share_counter)each);
+        if (each != SHARE_COUNT_UNREADABLE || d->is_feed)
+            (void)series_of(d, (enum share_counter)each);
 }
 
 void share_count(struct share_delivery *d, enum share_counter counter, uint64_t n)

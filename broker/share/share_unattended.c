@@ -45,6 +45,14 @@ static int64_t highest_limit_ms(const struct topic_config *topic)
     return group_lag_limit_ms(&(struct group_config){ 0 }, INT64_MAX, topic);
 }
 
+/* The settings whose retention caps the group's lag limit. An SNS topic keeps what a subscription needs. */
+static const struct topic_config *retention_for(const struct partition *p, struct slice group)
+{
+    static const struct topic_config keeps_everything = { .is_deleted = false };
+    const struct topic_config *config = &partition_spec(p)->config;
+    return config->role.kind == TOPIC_SNS && is_feed_group(group) ? &keeps_everything : config;
+}
+
 /* A first attempt is work in progress however long it takes, unless its message is about to expire. */
 static int64_t measured_offset(const struct scan *scan, const struct share_delivery *d)
 {
@@ -71,7 +79,8 @@ static void measure_as_feed(const struct scan *scan, const struct share_delivery
         w->limit_ms =
             group_lag_limit_ms(cluster_group_config(opts->cluster,
                                                     slice_of_text(queue->config.queue_group)),
-                               opts->config->group_lag_limit_ms, &spec->config);
+                               opts->config->group_lag_limit_ms,
+                               retention_for(d->owner->partition, d->state->group_id));
     if (!queue->config.role.is_fifo)
         w->waited_ms = max_i64(w->waited_ms - queue->config.sqs_delay_ms, 0);
 }
@@ -93,8 +102,9 @@ static struct wait_facts measure(const struct scan *scan, const struct partition
     }
     struct wait_facts w;
     wait_facts_init(&w);
-    w.limit_ms = group_lag_limit_ms(cluster_group_config(scan->service->opts.cluster, group),
-                                    scan->service->opts.config->group_lag_limit_ms, &spec->config);
+    w.limit_ms =
+        group_lag_limit_ms(cluster_group_config(scan->service->opts.cluster, group),
+                           scan->service->opts.config->group_lag_limit_ms, retention_for(p, group));
     w.partition = spec->id.partition;
     w.waited_ms = w.records = 0;
     if (c.unfinished == 0) return w;
@@ -147,7 +157,7 @@ static bool examine(struct scan *scan, const struct partition *p, struct slice g
     q->is_group_exact = group.n > 0 && slice_equal_text(group, q->group);
     q->is_queue_group = share_is_queue_group(p, group);
     q->has_new_dead_letters = false;
-    q->limit_max_ms = highest_limit_ms(&spec->config);
+    q->limit_max_ms = highest_limit_ms(retention_for(p, group));
     return wait_is_over_limit(&q->wait);
 }
 

@@ -91,9 +91,30 @@ static void add_abandoned(struct problems *ps, const struct queue *q)
     remedy_give_up(ps, q);
 }
 
+/* A subscription has no workers, and its topic cannot become a queue. */
+static void add_overtaken_subscription(struct problems *ps, const struct queue *q,
+                                       const char *subscriber)
+{
+    if (!problems_add(ps, PROBLEM_QUEUE_RECORDS_EXPIRED, q->topic,
+                      "topic %s deleted %" PRId64
+                      " record%s that it had not forwarded to its subscriber, queue %s",
+                      q->topic, q->finding->records, q->finding->records == 1 ? "" : "s",
+                      subscriber))
+        return;
+    remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE,
+               "end what holds the subscription back, such as a full queue or a denied owner");
+    remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE,
+               "raise the topic's retention, so that it outlasts such a wait");
+}
+
 /* Queue retention counts as lossy, because it deletes finished records that other readers may need. */
 static void add_expired(struct problems *ps, const struct queue *q)
 {
+    struct slice subscriber = queue_name_before(q->finding->group_id, FEED_GROUP_SUFFIX);
+    if (subscriber.n > 0) {
+        add_overtaken_subscription(ps, q, problems_copy(ps, subscriber));
+        return;
+    }
     if (!problems_add(ps, PROBLEM_QUEUE_RECORDS_EXPIRED, q->topic,
                       "retention deleted %" PRId64 " record%s of topic %s that %s had not finished",
                       q->finding->records, q->finding->records == 1 ? "" : "s", q->topic,

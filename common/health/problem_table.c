@@ -461,7 +461,8 @@ static const struct problem_row rows[PROBLEM_CODES] = {
                    "records no longer expire.",
         .remedy = "For an SQS queue, run `flotilla queue config QUEUE --retention never`. For another "
                   "topic, raise the retention, or set `flotilla.queue.retention=true` and unset "
-                  "`flotilla.queue.period.ms`.",
+                  "`flotilla.queue.period.ms`. For a subscription, end its wait, or raise the "
+                  "topic's retention.",
         .page = "reference/queue-retention.md",
     },
     [PROBLEM_QUEUE_RECORDS_EXHAUSTED] = {
@@ -632,6 +633,22 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .is_finding = true,
         .meaning = "A dead-letter queue or topic holds messages from the last day.",
         .remedy = "Fix the workers, and redrive or delete the dead letters.",
+    },
+    [FINDING_SUBSCRIPTION_STALLED] = {
+        "subscription_stalled", PROBLEM_SEVERITY_WARNING, "topic",
+        .alerting = TICKET_AFTER(5),
+        .is_finding = true,
+        .meaning = "A topic's records cannot reach a subscribed queue, for example because the subscription's owner is denied.",
+        .remedy = "Repair what the message names, or run `flotilla queue unsubscribe`.",
+        .page = "reference/subscriptions.md",
+    },
+    [FINDING_SUBSCRIPTION_UNREADABLE] = {
+        "subscription_unreadable", PROBLEM_SEVERITY_WARNING, "topic",
+        .alerting = TICKET_AFTER(0),
+        .is_finding = true,
+        .meaning = "Within the last day, a body filter has passed over records that are no JSON objects, such as Avro.",
+        .remedy = "Filter on headers, and send the records again with `flotilla group reset`.",
+        .page = "reference/filters.md",
     },
 
     /* Findings about clients */

@@ -58,7 +58,7 @@ bool status_knows_finding(struct controller *c, const struct cluster_status_resp
     if (code == FINDING_TOPIC_SILENT)
         return silent_topics_can_judge(reconciler_wanted(c->reconciler), c->sessions, topic);
     if (code == FINDING_PARTITION_HOT) return knows_hot_partitions(c);
-    if (code != FINDING_QUEUE_UNATTENDED && code != FINDING_QUEUE_DEAD_LETTERS)
+    if (code < FINDING_QUEUE_UNATTENDED || code > FINDING_SUBSCRIPTION_UNREADABLE)
         return true; /* an offline broker has no clients */
     for (uint32_t i = 0; i < s->brokers_without_findings.n; i++)
         if (sessions_is_alive(c->sessions, s->brokers_without_findings.at[i])) return false;

@@ -51,6 +51,10 @@ def expect_only(cluster, queue, *expected):
     assert counts(cluster.sqs(), queue) == (0, len(expected), 0)
 
 
+def findings(cluster, code):
+    return [row["message"] for row in cluster.cluster_status()["findings"] if row["code"] == code]
+
+
 def produce(cluster, topic, text, *options):
     cluster.flotilla("produce", topic, "--partition", 0, *options, stdin=f"{text}\n")
 
@@ -205,6 +209,43 @@ def test_a_subscriber_needs_both_ends_and_a_denied_owner_is_replaced_by_a_repeat
         assert "queue subscribe jobs orders" in revoked.stderr and "no Read permission" in path()[1]
         produce(cluster, "orders", "waits")
         eventually("it lags", lambda: cluster.ask("queue", "subscriptions", "jobs")[0]["lag"] == 1)
+        eventually("the status names it", lambda: findings(cluster, "subscription_stalled"))
+        (stall,) = findings(cluster, "subscription_stalled")
+        assert all(words in stall for words in ("queue jobs", "topic orders", "User:ann"))
+        assert cluster.cluster_status()["problems"] == []
+        assert stall in cluster.run("queue", "describe", "jobs").stderr
         assert subscribe("bob").returncode == 0
         assert path() == ("User:bob", None)
         assert cluster.flotilla("consume", "jobs", "--follow", "--count", 1, "--timeout", "90s") == "waits\n"
+        eventually("the finding ends", lambda: not findings(cluster, "subscription_stalled"))
+
+
+def test_changing_a_feed_group_needs_a_subscribers_permissions_on_the_queue(tmp_path):
+    with SecureCluster(tmp_path / "cluster", 1, 1, settings=["brokers:offsets.topic.num.partitions=1"]) as cluster:
+        create(cluster, "jobs", "orders")
+        cluster.flotilla("queue", "subscribe", "jobs", "orders")
+        produce(cluster, "orders", "once")
+        users = {"reader": [], "writer": ["write"], "tuner": ["alter-configs"], "both": ["write", "alter-configs"]}
+        for user, operations in users.items():
+            cluster.flotilla("acl", "add", user, "--operation", "all", "--group", "*")
+            cluster.flotilla("acl", "add", user, "--operation", "read", "--topic", "orders")
+            for operation in operations:
+                cluster.flotilla("acl", "add", user, "--operation", operation, "--topic", "jobs")
+        reset = ("reset", "jobs.sqs-feed", "orders", "--share", "--to", "beginning", "--yes")
+        config = ("config", "jobs.sqs-feed", "--lag-limit", "off")
+        both = cluster.issue_user("both")
+        eventually("the ACLs are in force",
+                   lambda: cluster.run("group", *reset[:-1], "--dry-run", "--certs", both).returncode == 0)
+        for user in ("reader", "writer", "tuner"):
+            certs = cluster.issue_user(user)
+            for words in (reset, config):
+                assert "Write and AlterConfigs" in refusal(cluster, "group", *words, "--certs", certs), user
+            if user != "tuner":  # The CLI stops a user who can see the subscription before it asks.
+                delete = ("delete-offsets", "jobs.sqs-feed", "orders", "--yes")
+                assert "AUTHORIZATION_FAILED" in refusal(cluster, "group", *delete, "--certs", certs), user
+        produce(cluster, "orders", "last")
+        consume = ("consume", "jobs", "--follow", "--timeout", "90s", "--count")
+        assert cluster.flotilla(*consume, 2) == "once\nlast\n"
+        for words in (config, reset):
+            cluster.flotilla("group", *words, "--certs", both)
+        assert cluster.flotilla(*consume, 4) == "once\nlast\n" * 2

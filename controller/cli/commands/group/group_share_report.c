@@ -16,7 +16,9 @@ struct topic_shares {
     int64_t records;
 };
 
-struct group_share_responses group_share_report_ask(struct cli *cli, struct brokers *b)
+/* `group` is null for all. */
+static struct group_share_responses ask_about(struct cli *cli, struct brokers *b,
+                                              struct slice group)
 {
     struct describe_queues_request q;
     struct int32_array ids;
@@ -26,6 +28,7 @@ struct group_share_responses group_share_report_ask(struct cli *cli, struct brok
                                          ids.n };
     ASSERT(all.at != NULL);
     describe_queues_request_init(&q);
+    q.name = group;
     for (uint32_t i = 0; i < ids.n; i++) {
         all.at[i] = (struct broker_request){ .api_key = API_DESCRIBE_QUEUES,
                                              .node_id = ids.at[i],
@@ -34,6 +37,11 @@ struct group_share_responses group_share_report_ask(struct cli *cli, struct brok
     }
     brokers_wait(b);
     return all;
+}
+
+struct group_share_responses group_share_report_ask(struct cli *cli, struct brokers *b)
+{
+    return ask_about(cli, b, SLICE_NULL);
 }
 
 static struct topic_shares shares_in(const struct describe_queues_topic *t, struct slice group,
@@ -99,4 +107,31 @@ const struct lag_report *group_share_report_of(struct cli *cli, struct group_sha
     for (size_t i = 0; i < topics.n; i++) add_topic(report, &topics.at[i]);
     ARRAY_FREE(&topics);
     return report;
+}
+
+/* The partitions of a topic repeat its findings, so each code counts once for each topic. */
+static void warn_once(struct cli *cli, const struct problem_array *findings, json_t *seen)
+{
+    for (uint32_t i = 0; i < findings->n; i++) {
+        const struct problem *f = &findings->at[i];
+        const char *key = arena_printf(&cli->arena, "%s %s", arena_text(&cli->arena, f->code),
+                                       arena_text(&cli->arena, f->topic));
+        if (json_object_get(seen, key) != NULL) continue;
+        json_object_set_new(seen, key, json_true());
+        cli_warn(cli, "%s; see flotilla cluster status", arena_text(&cli->arena, f->message));
+    }
+}
+
+void group_share_report_warn(struct cli *cli, struct brokers *b, struct slice group)
+{
+    struct group_share_responses all = ask_about(cli, b, group);
+    json_t *seen = json_object();
+    for (uint32_t i = 0; i < all.n; i++) {
+        const struct describe_queues_response *r = all.at[i].response;
+        for (uint32_t j = 0; r != NULL && j < r->topics.n; j++)
+            for (uint32_t k = 0; k < r->topics.at[j].shares.n; k++)
+                if (slice_equal(r->topics.at[j].shares.at[k].group_id, group))
+                    warn_once(cli, &r->topics.at[j].shares.at[k].findings, seen);
+    }
+    json_decref(seen);
 }

@@ -16,5 +16,7 @@ struct group_share_responses group_share_report_ask(struct cli *cli, struct brok
 /* NULL if no broker has measured the group. */
 const struct lag_report *group_share_report_of(struct cli *cli, struct group_share_responses all,
                                                struct slice group);
+/* Asks about one group, and prints its findings as warnings. */
+void group_share_report_warn(struct cli *cli, struct brokers *b, struct slice group);
 
 #endif

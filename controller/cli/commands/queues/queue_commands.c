@@ -10,6 +10,7 @@
 #include "controller/cli/client/share_groups.h"
 #include "controller/cli/client/stakes.h"
 #include "controller/cli/client/subscription_client.h"
+#include "controller/cli/commands/group/group_share_report.h"
 #include "controller/cli/commands/queues/due_messages.h"
 #include "controller/cli/commands/queues/previewed_ends.h"
 #include "controller/cli/commands/queues/queue_client.h"
@@ -227,6 +228,8 @@ static const char *add_subscriptions(struct cli *cli, struct brokers *b, json_t 
                       : json_array();
     json_object_set_new(row, "subscriptions", all != NULL ? all : json_null());
     if (json_array_size(all) == 0) return "";
+    const char *feed = arena_printf(&cli->arena, "%s" FEED_GROUP_SUFFIX, tree_text(row, "queue"));
+    group_share_report_warn(cli, b, slice_of_text(feed));
     char *table = subscription_table(all);
     const char *text = arena_printf(&cli->arena, "\nSubscriptions\n%s", table);
     free(table);

@@ -27,6 +27,8 @@ const KINDS = {
   group_falling_behind: ["Falling behind", "warn"],
   queue_unattended: ["Queue waiting", "warn"],
   queue_dead_letters: ["Dead letters", "warn", "messages have failed every attempt"],
+  subscription_stalled: ["Subscription stalled", "warn", "records cannot reach the queue"],
+  subscription_unreadable: ["Not JSON", "warn", "a body filter passes over records"],
   topic_silent: ["Silent", "warn", "no producer writes"],
   group_rebalance_stalled: ["Hung rebalance", "warn", "a member does not respond"],
   group_rebalance_repeating: ["Rebalancing", "warn", "a member keeps causing rebalances"],
