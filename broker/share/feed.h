@@ -80,6 +80,8 @@ struct feed_scan {
          * failed, or has ended before it. */
         int64_t end_offset;
         ARRAY_OF(struct feed_match) matches;
+        uint64_t unreadable; /* records whose body the filter could not read */
+        int64_t first_unreadable_offset;
     } *rows;
     size_t n;
     int64_t first_offset; /* the lowest of the rows */

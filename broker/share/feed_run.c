@@ -154,6 +154,8 @@ static void take_row(struct subscriber *s, const struct feed_scan *scan, struct 
     s->row = NULL;
     s->scanned_offset = row->end_offset;
     for (size_t i = 0; i < row->matches.n; i++) ARRAY_APPEND(&s->matches, row->matches.at[i]);
+    subscription_findings_note_unreadable(s->feed->owner, s->route->queue, row->unreadable,
+                                          row->first_unreadable_offset);
     /* The subscriptions behind the failure try again without the one that is at it. */
     bool has_failed = row->end_offset == scan->first_offset;
     s->failure =

@@ -61,6 +61,8 @@ static void offer(struct walk *w, const struct record *r, struct feed_match matc
             match.offset < row->until_offset ? row->earlier_filter : row->filter;
         if (r != NULL && !message_filter_is_empty(filter)) {
             if (input == NULL) input = sns_delivery_filter_input(r, &arena);
+            if (!message_filter_can_read(filter, input) && row->unreadable++ == 0)
+                row->first_unreadable_offset = match.offset;
             if (!message_filter_matches(filter, input)) continue;
         }
         ARRAY_APPEND(&row->matches, match);

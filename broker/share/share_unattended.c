@@ -63,7 +63,7 @@ static int64_t measured_offset(const struct scan *scan, const struct share_deliv
     return share_survey_oldest_waiting_offset(d);
 }
 
-/* A subscription has the lag limit and the delay of its queue. State without one waits for nothing. */
+/* A subscription has the lag limit of its queue. State without one waits for nothing. */
 static void measure_as_feed(const struct scan *scan, const struct share_delivery *d,
                             struct wait_facts *w)
 {
@@ -81,8 +81,6 @@ static void measure_as_feed(const struct scan *scan, const struct share_delivery
                                                     slice_of_text(queue->config.queue_group)),
                                opts->config->group_lag_limit_ms,
                                retention_for(d->owner->partition, d->state->group_id));
-    if (!queue->config.role.is_fifo)
-        w->waited_ms = max_i64(w->waited_ms - queue->config.sqs_delay_ms, 0);
 }
 
 /* `d` is NULL if the group has no state in the partition yet. An empty group stands for the topic's

@@ -27,7 +27,6 @@ struct sns_delivery {
     struct slice topic_arn; /* for the envelope */
     struct slice queue;     /* its name */
     bool is_fifo_queue;
-    size_t batch_bytes_max;
 };
 
 /* Returns the key, the value and the headers of the queue's record. Every original gets one, and the

@@ -1,6 +1,7 @@
 /* Subscriptions across promotions, failovers, returns and restores. */
 #include "broker/context/context.h"
 #include "common/config/subscriptions.h"
+#include "common/storage/durable.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/blocking_client.h"
 #include "tests/sim/cluster/restore_story.h"
@@ -151,6 +152,39 @@ TEST(mirror_that_excludes_all_groups_still_copies_the_progress)
     run_at(TARGET, "mirror promote m --wait" PATIENTLY);
     publish_orders(TARGET, 10, 5);
     expect_jobs_up_to(TARGET, "jobs", 15);
+}
+
+static size_t count_saved_lines(const char *topic, struct uuid topic_id, const char *suffix)
+{
+    char id[UUID_TEXT_SIZE];
+    struct buf *file;
+    size_t lines = 0;
+    uuid_to_text(topic_id, id);
+    assert_int_equal(durable_read(sim_process_env(sysadmin_process(TARGET->admin)),
+                                  arena_printf(&arena, "/tails/%s.%s.%s", topic, id, suffix),
+                                  MIB(1), &file),
+                     STATUS_OK);
+    struct slice text = buf_slice(file);
+    for (size_t i = 0; i < text.n; i++) lines += text.at[i] == '\n';
+    buf_unref(file);
+    return lines;
+}
+
+TEST(return_saves_forwarded_records_apart_from_those_to_replay)
+{
+    mirror_subscription("");
+    run_at(TARGET, "mirror failover m" PATIENTLY);
+    publish_orders(SOURCE, 10, 3);
+    await_records(SOURCE, "jobs", 8);
+    EVENTUALLY(blocking_produce_values(SOURCE->client, "jobs", 0, 100, 1) == 0);
+    flotilla_run(TARGET->f, 35000);
+    struct uuid orders = local_topic("orders")->mirror->source_topic_id,
+                jobs = local_topic("jobs")->mirror->source_topic_id;
+    run_at(TARGET, "mirror return m --to " SOURCE_PREFIX
+                   "controller1:9190 --tails /tails --yes --timeout 600s");
+    assert_int_equal(count_saved_lines("orders", orders, "jsonl"), 3);
+    assert_int_equal(count_saved_lines("jobs", jobs, "jsonl"), 1);
+    assert_int_equal(count_saved_lines("jobs", jobs, "repeated"), 3);
 }
 
 TEST(neither_end_is_switched_alone)

@@ -362,6 +362,37 @@ TEST(a_late_subscription_is_named_at_the_lag_limit_of_its_queue)
     EVENTUALLY(!status_says("to its subscriber"));
 }
 
+TEST(the_retention_of_an_sns_topic_does_not_lower_the_lag_limit)
+{
+    begin_scene();
+    RUN("topic create n.sns --partitions 1 --wait --config " SNS_SETTING_CREATED
+        "=1 --config retention.ms=10000");
+    RUN("queue subscribe q n.sns");
+    RUN("queue config q --lag-limit 1m");
+    fill_queue("q");
+    publish("n.sns", "a");
+    flotilla_run(HERE->f, 40000);
+    assert_false(status_says("to its subscriber, queue q"));
+    EVENTUALLY(status_says("to its subscriber, queue q"));
+}
+
+TEST(records_that_a_body_filter_cannot_read_are_reported_until_it_reads_headers)
+{
+    begin_scene();
+    RUN("queue subscribe q t --filter-on body --filter {\"kind\":[\"a\"]}");
+    staged_send(HERE->client, "t", (struct staged_record){ .value = "{}" });
+    staged_send(HERE->client, "t", (struct staged_record){ .key = "tombstone" });
+    expect_values("q", "");
+    assert_false(status_says("subscription_unreadable"));
+    publish("t", "ab");
+    EVENTUALLY(status_says("at least 2 records of topic t whose value is no JSON object, first at "
+                           "partition 0 offset 2"));
+    RUN("queue subscribe q t --filter-on headers");
+    EVENTUALLY(!status_says("subscription_unreadable"));
+    RUN("group reset q.sqs-feed t --to earliest --yes");
+    expect_values("q", "a");
+}
+
 TEST(an_ordinary_topic_keeps_its_retention_and_the_loss_is_reported)
 {
     begin_scene();
@@ -370,7 +401,8 @@ TEST(an_ordinary_topic_keeps_its_retention_and_the_loss_is_reported)
     publish("t", "ab");
     RUN("topic config t --set retention.ms=1000 --set segment.ms=1000");
     EVENTUALLY(blocking_log_start(HERE->client, "t", 0) == 2);
-    EVENTUALLY(status_says("q.sqs-feed"));
+    EVENTUALLY(status_says("not forwarded to its subscriber, queue q"));
+    assert_false(status_says("add workers") || status_says(TOPIC_QUEUE_RETENTION));
     RUN("topic config t --set retention.ms=-1");
     RUN("topic config q --set retention.bytes=-1");
     publish("t", "c");
@@ -433,7 +465,9 @@ TEST(a_denied_owner_delays_only_its_subscription_and_loses_nothing)
     publish("t", "b");
     expect_values("other", "ab");
     if (strcmp(values_of("q"), "_") != 0) fail_msg("F4: the queue has %s", values_of("q"));
-    EVENTUALLY(status_says("acl paths"));
+    EVENTUALLY(status_says("queue q gets no records from topic t, because the subscription's "
+                           "owner User:ANONYMOUS"));
+    assert_false(status_says("forwarding_stalled"));
     RUN("acl delete User:ANONYMOUS --deny --operation write --topic q --yes");
     expect_values("q", "_ab");
 }
