@@ -123,11 +123,11 @@ def test_a_loss_blocks_the_whole_plan_until_the_file_accepts_it(cluster, file, n
     assert commands(cluster, path) == []
 
 
-def test_a_shorter_retention_that_deletes_nothing_needs_no_accept(cluster, file):
+def test_a_longer_retention_needs_no_accept(cluster, file):
     cluster.flotilla("topic", "create", "fresh", "fresh2", "--wait")
     cluster.flotilla("produce", "fresh", stdin="a\n")
-    cluster.flotilla("apply", file("topics: {fresh: {config: {retention.ms: 1d}}}"))
-    assert setting(cluster, "fresh", "retention.ms") == "86400000"
+    cluster.flotilla("apply", file("topics: {fresh: {config: {retention.ms: 10d}}}"))
+    assert setting(cluster, "fresh", "retention.ms") == "864000000"
     cluster.flotilla("apply", file("topics: {fresh: {config: {segment.ms: 1d}}, fresh2: {config: {segment.ms: 1d}}}"))
     assert setting(cluster, "fresh", "segment.ms") == setting(cluster, "fresh2", "segment.ms") == "86400000"
 
@@ -161,15 +161,30 @@ def test_a_shorter_default_is_blocked_unless_each_topic_overrides_it(start_clust
     assert single.ask("cluster", "config", "get", "log.retention.ms")[0]["value"] == "1"
 
 
-def test_the_rule_applies_again_when_the_step_runs(start_cluster, file):
-    """The dry run of the removal sees the old default, which keeps the record."""
+def test_a_loss_that_needs_two_steps_is_blocked_before_the_first(start_cluster, file):
     single = start_cluster(settings=SMALL)
-    single.flotilla("topic", "create", "ledger", "--config", "retention.ms=-1", "--wait")
+    single.flotilla("topic", "create", "ledger", "--config", "retention.ms=1d", "--wait")
     single.flotilla("produce", "ledger", stdin="a\n")
     done = single.run("apply", file("cluster: {config: {log.retention.ms: 1ms}}\ntopics: {ledger: {}}"), "--prune")
-    assert done.returncode == FAILED and "stopped after 1 of 2 steps" in done.stderr
-    assert "! topic config ledger --unset retention.ms" in done.stderr
-    assert setting(single, "ledger", "retention.ms") == "-1"
+    assert done.returncode == FAILED and "nothing was changed" in done.stderr
+    assert "! topic config ledger --unset retention.ms" in done.stdout
+
+
+def test_the_rule_applies_again_when_the_step_runs(start_cluster, file):
+    """The topic gets its first record while apply asks about another step, after the dry runs."""
+    single = start_cluster(settings=SMALL)
+    single.flotilla("topic", "create", "ledger", "asked", "--wait")
+    single.flotilla("topic", "config", "asked", "--set", "retention.ms=1d")
+    path = file("cluster: {config: {log.retention.ms: 1d}}\ntopics: {asked: {config: {retention.ms: 1h}}}")
+    with Terminal() as terminal, subprocess.Popen(
+            [single.binary("flotilla"), "apply", path, "--controllers", single.controller_addresses],
+            stdin=terminal.device, stdout=terminal.device, stderr=terminal.device, env={}) as process:
+        terminal.wait_for("anyway? [y/N]")
+        single.flotilla("produce", "ledger", stdin="a\n")
+        terminal.type("y\n")
+        terminal.wait_for("stopped after 1 of 2 steps")
+        assert process.wait(60) == FAILED
+    assert setting(single, "ledger", "retention.ms") == "604800000"
 
 
 @pytest.mark.parametrize(("answer", "status", "value"), [("n", FAILED, "delete"), ("y", 0, "compact")])

@@ -4,7 +4,7 @@ import os
 import subprocess
 
 import yaml
-from cluster import ACCEPTS_ACLS, HOST, build_bin, eventually, free_ports
+from cluster import ACCEPTS_ACLS, HOST, build_bin, free_ports
 from manual.doc_pages import code_blocks
 
 
@@ -47,11 +47,12 @@ def test_a_repository_with_two_environments_is_checked_and_applied(start_cluster
     assert done.returncode == 0, done.stdout
     assert [len(each.topic("shop.orders")["partitions"]) for each in (staging, production)] == [2, 12]
     assert "tester" not in production.flotilla("acl", "list")
+    assert "~ user password shop" in run_job("push", "production").stdout
 
-    (tmp_path / "staging.yaml").write_text("")
+    (tmp_path / "staging.yaml").write_text("{}")
     staging.flotilla("produce", "shop.orders", stdin="an order\n")
     replace(tmp_path / "shop.yaml", "7d", "1s")
-    eventually("the record is older than the retention", lambda: run_job("pull_request", "staging").returncode == 1, 60)
+    assert run_job("pull_request", "staging").returncode == 1
     done = run_job("push", "staging")
     assert done.returncode == 1 and "accept: [retention.ms 7d to 1s]" in done.stdout, done.stdout
     replace(tmp_path / "shop.yaml", "1s}", "1s}, accept: [retention.ms 7d to 1s]")
