@@ -96,7 +96,7 @@ struct verb {
     X(growth, growth_workload, 67)                                                                 \
     X(backfill, backfill, 83)                                                                      \
     X(stalls, stall_workload, 79)                                                                  \
-    X(feeds, feed_workload, 71)
+    X(feeds, feed_workload, 89)
 
 enum { SCENARIO_COMBINED_EVERY = 17 };
 

@@ -589,6 +589,9 @@ TEST(every_topic_setting_is_restored)
         if (strcmp(o->name, TOPIC_FENCED_BY) == 0) continue; /* the topic would take no record */
         /* Only a new topic can get it, and not a compacted one. */
         if (strcmp(o->name, "flotilla.queue.deduplicate") == 0) continue;
+        /* Only an SNS topic and a queue can have these. test_storm_feeds.c restores both. */
+        if (strcmp(o->name, "flotilla.queue.sns.created.ms") == 0) continue;
+        if (strcmp(o->name, TOPIC_QUEUE_SUBSCRIPTIONS) == 0) continue;
         if (sysadmin_set(here.admin, SYSADMIN_TOPIC, "all", o->name, unusual_value(o)) != 0)
             fail_msg("%s cannot be set to %s", o->name, unusual_value(o));
     }
