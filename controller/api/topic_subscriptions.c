@@ -113,6 +113,19 @@ static struct admin_outcome check_source(const struct subscribing *x, const stru
     return mirror_check_topic(c, topic.topic_id, "no queue can subscribe to it");
 }
 
+static bool validates_schemas(const struct topic_config *c)
+{
+    return c->validates_keys || c->validates_values;
+}
+
+/* A forwarded record has no producer that could be told of its rejection. */
+static struct admin_outcome refuse_validation(struct admin_call *c)
+{
+    return admin_fail(c, KAFKA_INVALID_CONFIG,
+                      "A queue cannot both validate schemas and subscribe to a topic, because "
+                      "forwarded records are not checked. Validate them in the topic instead.");
+}
+
 static struct admin_outcome check_subscription(const struct subscribing *x,
                                                const struct subscription *s, bool is_new)
 {
@@ -120,6 +133,8 @@ static struct admin_outcome check_subscription(const struct subscribing *x,
     struct admin_outcome o = check_filter(x->call, s);
     if (o.code == 0) o = check_source(x, s);
     if (o.code != 0 || !is_new) return o;
+    struct topic_config queue = topic_settings_config(x->settings);
+    if (validates_schemas(&queue)) return refuse_validation(x->call);
     enum kafka_error error =
         stored_subscriptions_admit(store_of(x->call), x->queue->topic_id, s->topic, &why);
     return error == KAFKA_NONE ? o : admin_fail(x->call, error, "%s", why.text);
@@ -161,6 +176,8 @@ static struct admin_outcome review(struct subscribing *x, struct subscription wa
     struct subscription_change change = { .to = wanted };
     unsigned different = subscription_differences(&wanted, stored != NULL ? stored : &none) &
                          ~(unsigned)SUBSCRIPTION_OWNER;
+    /* A whole list need not repeat where a subscription began, which never changes. */
+    if (stored != NULL) different &= ~(unsigned)SUBSCRIPTION_FROM;
     bool is_changed = stored == NULL || different != 0, is_named = find_request(x, &change);
     if (!is_changed && !is_named) return admin_fine();
     struct admin_outcome o = authorize(x, ACL_OP_READ, wanted.topic);
@@ -302,6 +319,8 @@ struct admin_outcome topic_subscriptions_check_altered(const struct topic_settin
                                     : "Only a queue can subscribe to a topic. Create one with "
                                       "`flotilla queue create`, or set " TOPIC_QUEUE_RETENTION
                                       "=true.");
+    if (list_in(s).n > 0 && validates_schemas(&after) && !validates_schemas(before))
+        return refuse_validation(c);
     if (is_queue && !was_queue &&
         stored_subscribers_count(store_of(c), slice_of_text(topic->name)) > 0)
         return admin_fail(c, KAFKA_INVALID_CONFIG,

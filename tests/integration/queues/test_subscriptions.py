@@ -1,6 +1,7 @@
 """flotilla queue subscribe and unsubscribe, and what the controllers allow, on real processes."""
 
 import concurrent.futures
+import re
 
 import pytest
 from cluster import eventually
@@ -34,7 +35,9 @@ def refusal(cluster, *words):
 
 
 def stored(cluster, queue):
-    return {row["name"]: row["value"] for row in cluster.ask("topic", "config", queue)}.get(SETTING, "")
+    """The setting, without the offsets at which the subscriptions began."""
+    value = {row["name"]: row["value"] for row in cluster.ask("topic", "config", queue)}.get(SETTING, "")
+    return re.sub(r"[?&]from=[\d,]+", "", value)
 
 
 def alter(cluster, queue, operation, value):
@@ -138,7 +141,11 @@ def test_what_cannot_be_subscribed_is_refused_with_its_cause_and_stores_nothing(
     assert "one partition" in refusal(cluster, "topic", "grow", "news.sns", 2)
     assert "ends in .sns" in refusal(cluster, "topic", "create", "new", "--partitions", 1, *sns)
     assert "cannot be changed" in refusal(cluster, "topic", "config", "news.sns", "--unset", sns[1].split("=")[0])
+    validation = "flotilla.value.schema.validation"
+    cluster.flotilla("topic", "config", "other", "--set", f"{validation}=true")
+    assert "validate schemas" in refusal(cluster, "queue", "subscribe", "other", "plain")
     cluster.flotilla("queue", "subscribe", "picky", "plain")
+    assert "validate schemas" in refusal(cluster, "topic", "config", "picky", "--set", f"{validation}=true")
     assert "feeds queues" in refusal(cluster, "topic", "config", "plain", "--set", "flotilla.queue.group=g")
 
 
