@@ -54,13 +54,16 @@ static int plan_fence(struct mirror_return *r, struct cli *cli, const struct str
         arena_slice(&r->arena, slice_of_text(id)),
         .topics.at = arena_array(&r->arena, m->topics.n, sizeof(struct slice)),
         .selection = patterns->n == 0 && m->phase < until ? &m->selection : NULL,
-        .spared.at = arena_array(&r->arena, m->topics.n, sizeof(struct slice))
+        .spared.at = arena_array(&r->arena, m->topics.n, sizeof(struct slice)),
+        .staying.at = arena_array(&r->arena, m->topics.n, sizeof(struct slice))
     };
     for (const struct describe_mirrors_topic *t = m->topics.at; t < m->topics.at + m->topics.n; t++)
         if (t->phase >= until)
             r->fence.spared.at[r->fence.spared.n++] = t->name;
         else if (patterns->n == 0 || mirror_patterns_match(patterns, t->name))
             r->fence.topics.at[r->fence.topics.n++] = t->name;
+        else if (t->phase < MIRROR_PHASE_PROMOTING)
+            r->fence.staying.at[r->fence.staying.n++] = t->name;
     return CLI_DONE;
 }
 

@@ -1,6 +1,7 @@
 /* Finds what a return would change for clients: offsets that would vanish, and access that would
  * vanish or come back. */
 #include "common/base/queue_names.h"
+#include "common/config/subscriptions.h"
 #include "common/security/access_rows.h"
 #include "common/security/mirror_access.h"
 #include "common/security/user_stamp.h"
@@ -8,6 +9,7 @@
 #include "controller/cli/commands/mirror/group_offsets.h"
 #include "controller/cli/commands/mirror/return_impl.h"
 #include "controller/cli/commands/mirror/verify.h"
+#include "controller/cli/format/escape.h"
 #include "proto/gen/api.h"
 #include "proto/gen/describe_user_scram_credentials.h"
 #include "proto/mirror_selection.h"
@@ -26,10 +28,48 @@ static bool has_offset_in(json_t *offsets, struct slice topic)
     return false;
 }
 
+static const char *subscribe_command(struct arena *a, const char *queue,
+                                     const struct subscription *s)
+{
+    char *filter = escape_shell_word(s->filter);
+    const char *command =
+        arena_printf(a, "flotilla queue subscribe %s %s%s%s%s%s", queue, arena_text(a, s->topic),
+                     s->filter.n > 0 ? " --filter " : "", s->filter.n > 0 ? filter : "",
+                     s->filters_body ? " --filter-on body" : "",
+                     s->has_envelope ? " --delivery envelope" : "");
+    free(filter);
+    return command;
+}
+
+/* A new copy of the topic ends the subscription itself, so no reset of its feed group would help. */
+static void plan_subscription(struct mirror_return *r, struct remote *primary, struct slice queue,
+                              struct slice topic)
+{
+    struct topic_settings settings = { .topic = queue };
+    struct subscriptions all = { 0 };
+    if (remote_topic(primary, queue) == NULL) return;
+    inventory_settings(primary, &settings, 1, &r->arena);
+    const char *name = arena_text(&r->arena, queue);
+    if (settings.failure != NULL) {
+        findings_add(&r->plan, return_blocker_unless_forced(r), "topics", name,
+                     "its subscriptions cannot be read: %s", settings.failure);
+        return;
+    }
+    (void)subscriptions_parse(inventory_setting(&settings, TOPIC_QUEUE_SUBSCRIPTIONS), &r->arena,
+                              &all, NULL);
+    const struct subscription *s = subscriptions_find(&all, topic);
+    if (s != NULL)
+        findings_add(&r->plan, return_blocker_unless_forced(r), "topics", name,
+                     "it would lose its subscription to topic %s, which the standby lacks. Use "
+                     "--force, and before the producers start again, run %s",
+                     arena_text(&r->arena, topic), subscribe_command(&r->arena, name, s));
+}
+
 /* In `replaced_topics`, the group keeps only the offsets that the standby has. A copied share group
  * starts at 0 in the other partitions of its topics, and skips nothing there. */
-static void plan_group(struct mirror_return *r, const struct listed_group *g, json_t *ours,
-                       json_t *theirs, const struct string_array *replaced_topics)
+static void plan_group(struct mirror_return *r, struct remote *primary,
+                       const struct listed_group *g, json_t *ours, json_t *theirs,
+                       const struct string_array *replaced_topics)
 {
     bool is_share = slice_equal_text(g->type, "share");
     /* Losing these offsets is the purpose of the new copy (return_queues.c). */
@@ -54,6 +94,11 @@ static void plan_group(struct mirror_return *r, const struct listed_group *g, js
             (is_share && has_offset_in(theirs, topic)))
             continue;
         reported = topic;
+        struct slice queue = queue_name_before(g->id, FEED_GROUP_SUFFIX);
+        if (is_share && queue.n > 0) {
+            plan_subscription(r, primary, queue, topic);
+            continue;
+        }
         findings_add(&r->plan, return_blocker_unless_forced(r), "groups", group,
                      "it would lose its offsets in topic %s, and may then skip records. %s",
                      arena_text(&r->arena, topic), remedy);
@@ -100,7 +145,8 @@ void return_plan_groups(struct mirror_return *r, struct remote *primary, struct 
     json_t *our_offsets = group_offsets_read(primary, ours.at, ours.n);
     json_t *their_offsets = group_offsets_read(standby, copied, ours.n);
     for (size_t i = 0; i < ours.n; i++) {
-        plan_group(r, &ours.at[i], json_array_get(our_offsets, i), json_array_get(their_offsets, i),
+        plan_group(r, primary, &ours.at[i], json_array_get(our_offsets, i),
+                   json_array_get(their_offsets, i),
                    copied[i].coordinator >= 0 ? &all_topics : recopied_topics);
     }
     json_decref(our_offsets);

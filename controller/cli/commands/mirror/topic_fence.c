@@ -227,6 +227,33 @@ static int choose_topics(struct remote *cluster, const struct topic_fence *f, en
     return CLI_DONE;
 }
 
+static bool has_name(const struct string_array *names, struct slice name)
+{
+    for (uint32_t i = 0; i < names->n; i++)
+        if (slice_equal(names->at[i], name)) return true;
+    return false;
+}
+
+/* The standby refuses such a promotion too, but it learns of a new subscription only some time later. It
+ * would then wait for the other end while this one is fenced. */
+static int check_subscriptions(struct remote *cluster, const struct string_array *queues,
+                               const struct string_array *others, struct arena *a)
+{
+    if (queues->n == 0 || others->n == 0) return CLI_DONE;
+    struct topic_settings *all = arena_array(a, queues->n, sizeof *all);
+    for (uint32_t i = 0; i < queues->n; i++) all[i].topic = queues->at[i];
+    inventory_settings(cluster, all, queues->n, a);
+    for (const struct topic_settings *s = all; s < all + queues->n; s++)
+        for (struct slice rest = inventory_setting(s, TOPIC_QUEUE_SUBSCRIPTIONS), topic;
+             subscriptions_next_topic(&rest, &topic);)
+            if (has_name(others, topic))
+                return cli_fail(cluster->cli, CLI_FAILED,
+                                "queue %s subscribes to topic %s on %s, so they are switched "
+                                "together; name both",
+                                arena_text(a, s->topic), arena_text(a, topic), cluster->name);
+    return CLI_DONE;
+}
+
 static int apply(struct cli *cli, const struct topic_fence *f, enum purpose purpose)
 {
     bool is_complete = true;
@@ -240,6 +267,10 @@ static int apply(struct cli *cli, const struct topic_fence *f, enum purpose purp
         result = cli_fail(cli, CLI_FAILED, "%s is the cluster %s, but its address leads to %s",
                           f->role, arena_text(&arena, f->cluster_id),
                           arena_text(&arena, cluster.metadata.cluster_id));
+    if (result == CLI_DONE && purpose != PURPOSE_LIFT)
+        result = check_subscriptions(&cluster, &f->topics, &f->staying, &arena);
+    if (result == CLI_DONE && purpose != PURPOSE_LIFT)
+        result = check_subscriptions(&cluster, &f->staying, &f->topics, &arena);
     if (result == CLI_DONE) result = choose_topics(&cluster, f, purpose, &arena, &c);
     if (purpose != PURPOSE_LIFT)
         c.value = mirror_fence_value(f->owner_id, f->selection, TOPIC_VALUE_BYTES_MAX, &arena,

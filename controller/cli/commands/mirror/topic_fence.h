@@ -22,10 +22,12 @@ struct topic_fence {
      * the spared ones, and forbids creating more. */
     const struct mirror_selection *selection;
     struct string_array spared;
+    /* Those that the mirror goes on copying. No subscription may connect one of them with `topics`. */
+    struct string_array staying;
 };
 
-/* Changes nothing. It fails if the user or the feature level does not allow the fence, or if another
- * cluster has taken a topic over. */
+/* Changes nothing. It fails if the user or the feature level does not allow the fence, if another
+ * cluster has taken a topic over, or if the fence would split a subscription. */
 int topic_fence_check(struct cli *cli, const struct topic_fence *f);
 /* Watches for producers first, so that it does not stop a cluster that is in use. It returns when the
  * brokers know the fence. A failure may leave some topics fenced. */
