@@ -25,7 +25,9 @@ void admin_topic_undelete(struct admin_command *take_c)
         admin_command_refuse(c, STATUS_NOT_FOUND,
                              "This cluster keeps no copy of a deleted topic of this name.");
     else
-        admin_command_propose(c, &m,
-                              "undeleted; its retention is off until you set retention.ms or "
-                              "retention.bytes with flotilla topic config");
+        admin_command_propose(
+            c, &m,
+            "undeleted; its retention is off until you set retention.ms or "
+            "retention.bytes with flotilla topic config, and the subscriptions that it had "
+            "stay ended until you run flotilla queue subscribe");
 }

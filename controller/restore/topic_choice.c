@@ -8,6 +8,7 @@
 #include "controller/remote/purger.h"
 #include "controller/state/query_mirrors.h"
 #include "controller/state/remote_purges.h"
+#include "controller/state/stored_subscriptions.h"
 #include "proto/config_entries.h"
 
 enum { NAMESAKES_MAX = 8 };
@@ -102,6 +103,19 @@ static void hold_queue(struct arena *arena, struct config_entry_array *configs)
         set_config(arena, configs, "cleanup.policy", "");
 }
 
+/* Removes a list of subscriptions, or of plain names. Returns the names in it. */
+static struct string_array take_names(struct arena *arena, struct config_entry_array *configs,
+                                      const char *setting)
+{
+    struct slice list = config_entries_value(configs, setting), name;
+    uint32_t n = 0;
+    for (struct slice rest = list; subscriptions_next_topic(&rest, &name);) n++;
+    struct string_array names = { .at = arena_array(arena, n + 1, sizeof *names.at) };
+    while (names.at != NULL && subscriptions_next_topic(&list, &name)) names.at[names.n++] = name;
+    unset_config(configs, setting);
+    return names;
+}
+
 static enum status choose_copy(const struct choosing *c, struct slice target)
 {
     struct uuid source_id = c->asked->topic_id;
@@ -125,7 +139,8 @@ static enum status choose_copy(const struct choosing *c, struct slice target)
         return refuse(c, STATUS_NOT_FOUND, "the topic has no such partition");
     set_config(c->arena, &d.configs, TOPIC_TIERING, "true");
     /* The progress of a subscription is in its topic, so a new queue would get that whole log. */
-    unset_config(&d.configs, TOPIC_QUEUE_SUBSCRIPTIONS);
+    c->out->former_sources = take_names(c->arena, &d.configs, TOPIC_QUEUE_SUBSCRIPTIONS);
+    c->out->former_subscribers = take_names(c->arena, &d.configs, FORMER_SUBSCRIBERS_SETTING);
     if (queue_name_before(target, SNS_TOPIC_SUFFIX).n == 0)
         unset_config(&d.configs, SNS_SETTING_CREATED);
     c->out->restores_progress = store_feature_level(c->store) >= FEATURE_LEVEL_8;

@@ -16,7 +16,9 @@ struct topic_choice {
     struct source_topic topic;     /* the source's id, and the target's name and settings */
     struct int32_array partitions; /* empty: all */
     const struct topic_restore_plan *earlier; /* the target's latest restore, or NULL */
-    bool restores_progress;                   /* of the groups, from the backup of their offsets */
+    /* The names at the other ends of the subscriptions that a copy lacks. */
+    struct string_array former_sources, former_subscribers;
+    bool restores_progress; /* of the groups, from the backup of their offsets */
 };
 
 /* Any result but OK has its cause in call->err. */

@@ -247,6 +247,8 @@ static void describe_preview(const struct topic_restore *r, struct topic_choice 
     call->response.state = RESTORE_CLUSTER_STATE_READY;
     if (is_copy) {
         choice->topic.row.partitions = summary->partitions;
+        p->former_sources = choice->former_sources;
+        p->former_subscribers = choice->former_subscribers;
     } else {
         omit_offline_brokers(&target);
         p->lost_partitions = choice->partitions;

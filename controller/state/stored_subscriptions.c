@@ -3,6 +3,7 @@
 #include "common/base/assert.h"
 #include "common/base/feature_level.h"
 #include "common/base/limits.h"
+#include "common/base/text.h"
 #include "controller/state/applying.h"
 
 #define SHOWN(slice) (int)(slice).n, (slice).n > 0 ? (const char *)(slice).at : ""
@@ -183,7 +184,17 @@ void stored_subscriptions_forget_topic(struct applying *a, struct uuid topic_id)
     ASSERT(query_topic_by_id(a->s, &arena, topic_id, &topic) == STATUS_OK);
     struct slice name = slice_of_text(topic.name);
     struct subscribing_queues queues = stored_subscribers(a->s, name, &arena);
-    for (size_t i = 0; i < queues.n; i++)
+    struct text former = { 0 };
+    for (size_t i = 0; i < queues.n; i++) {
         stored_subscriptions_remove(a, queues.at[i].topic_id, name);
+        if (i < FORMER_SUBSCRIBERS_MAX)
+            text_add(&former, "%s%.*s", i > 0 ? ";" : "", SHOWN(queues.at[i].name));
+    }
+    if (former.n > 0)
+        SQL_RUN(a->s,
+                "REPLACE INTO topic_configs (topic_id, name, value)"
+                " VALUES (?, '" FORMER_SUBSCRIBERS_SETTING "', ?)",
+                topic_id, slice_of(former.at, former.n));
+    text_close(&former);
     arena_close(&arena);
 }

@@ -7,6 +7,7 @@
 #ifndef FLOTILLA_CONTROLLER_STATE_STORED_SUBSCRIPTIONS_H
 #define FLOTILLA_CONTROLLER_STATE_STORED_SUBSCRIPTIONS_H
 
+#include "common/base/kept_name.h"
 #include "common/config/subscriptions.h"
 #include "controller/state/query.h"
 #include "proto/gen/metadata_commands.h"
@@ -29,7 +30,10 @@ bool stored_subscriptions_decode(struct slice value, struct stored_subscriptions
 bool stored_subscriptions_apply_change(struct applying *a, struct uuid queue_id,
                                        const struct config_entry *c);
 void stored_subscriptions_remove(struct applying *a, struct uuid queue_id, struct slice topic);
-/* Ends all subscriptions to a topic that is being deleted. */
+/* Ends all subscriptions to a topic that is being deleted. The topic keeps the names of its first
+ * subscribers in this setting, separated by ';', so that its restore can list them. */
+#define FORMER_SUBSCRIBERS_SETTING KEPT_SETTING_PREFIX "subscribers"
+enum { FORMER_SUBSCRIBERS_MAX = 100 };
 void stored_subscriptions_forget_topic(struct applying *a, struct uuid topic_id);
 
 /* KAFKA_NONE if a queue that does not subscribe to the topic yet may begin to. */

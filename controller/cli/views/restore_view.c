@@ -73,6 +73,19 @@ static json_t *topic_rows(const struct restore_cluster_preview *p)
     return rows;
 }
 
+static json_t *lost_subscriptions(const struct restore_cluster_preview *p)
+{
+    json_t *rows = json_array();
+    for (uint32_t i = 0; i < p->former_sources.n; i++)
+        json_array_append_new(rows, json_pack("{s:o, s:o}", "queue", show_text(p->topics.at->name),
+                                              "topic", show_text(p->former_sources.at[i])));
+    for (uint32_t i = 0; i < p->former_subscribers.n; i++)
+        json_array_append_new(rows, json_pack("{s:o, s:o}", "queue",
+                                              show_text(p->former_subscribers.at[i]), "topic",
+                                              show_text(p->topics.at->name)));
+    return rows;
+}
+
 json_t *restore_topic_tree(const struct restore_cluster_preview *p)
 {
     json_t *rows = topic_rows(p), *tree = json_incref(json_array_get(rows, 0)),
@@ -84,6 +97,7 @@ json_t *restore_topic_tree(const struct restore_cluster_preview *p)
     for (uint32_t i = 0; i < p->restored_end_offsets.n; i++)
         json_array_append_new(ends, json_integer(p->restored_end_offsets.at[i]));
     json_object_set_new(tree, "restored_end_offsets", ends);
+    json_object_set_new(tree, "lost_subscriptions", lost_subscriptions(p));
     json_object_set_new(tree, "blocked_by", show_text(p->obstacle));
     return tree;
 }
@@ -152,6 +166,20 @@ static void add_topics(struct text *text, const struct restore_cluster_preview *
     }
 }
 
+static void add_lost_subscriptions(struct text *text, const struct restore_cluster_preview *p)
+{
+    json_t *rows = lost_subscriptions(p);
+    if (json_array_size(rows) > 0)
+        text_add(
+            text,
+            "\nSubscriptions are not restored. Afterwards, create them again with their filters:\n");
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        text_add(text, "  flotilla queue subscribe %s %s\n",
+                 tree_text(json_array_get(rows, i), "queue"),
+                 tree_text(json_array_get(rows, i), "topic"));
+    json_decref(rows);
+}
+
 char *restore_topic_text(const struct restore_cluster_preview *p)
 {
     struct text text = { 0 };
@@ -167,6 +195,7 @@ char *restore_topic_text(const struct restore_cluster_preview *p)
                  p->lost_partitions.at[i], p->restored_end_offsets.at[i]);
     text_add(&text, ".\n");
     add_topics(&text, p);
+    add_lost_subscriptions(&text, p);
     return text_take(&text);
 }
 

@@ -187,6 +187,23 @@ TEST(return_saves_forwarded_records_apart_from_those_to_replay)
     assert_int_equal(count_saved_lines("jobs", jobs, "repeated"), 3);
 }
 
+TEST(return_names_the_subscription_that_a_queue_outside_the_mirror_would_lose)
+{
+    mirror_subscription(" --exclude-topic local");
+    run_at(SOURCE,
+           "topic create local --partitions 1 --wait --config " TOPIC_QUEUE_RETENTION "=true");
+    run_at(SOURCE, "queue subscribe local orders --filter-on body --filter {\"k\":[1]}");
+    run_at(TARGET, "mirror failover m" PATIENTLY);
+    publish_orders(SOURCE, 10, 1);
+    flotilla_run(TARGET->f, 35000);
+    struct sim_operator op = { TARGET->f, .admin = TARGET->admin };
+    assert_int_not_equal(operator_runs(&op, "mirror return m --to " SOURCE_PREFIX
+                                            "controller1:9190 --tails /tails --dry-run"),
+                         0);
+    expect_words(slice_of_text(op.output),
+                 "flotilla queue subscribe local orders --filter '{\"k\":[1]}' --filter-on body");
+}
+
 TEST(neither_end_is_switched_alone)
 {
     mirror_subscription("");
@@ -197,6 +214,18 @@ TEST(neither_end_is_switched_alone)
     run_at(TARGET, "mirror promote m jobs orders --wait" PATIENTLY);
     publish_orders(TARGET, 15, 5);
     expect_jobs_up_to(TARGET, "jobs", 20);
+}
+
+TEST(promotion_of_one_end_is_refused_before_the_standby_knows_the_subscription)
+{
+    mirror_subscription("");
+    run_at(SOURCE, "queue unsubscribe jobs orders --yes");
+    EVENTUALLY(!is_subscribed_here("jobs"));
+    run_at(SOURCE, "queue subscribe jobs orders");
+    expect_target_to_refuse("mirror promote m jobs" PATIENTLY, "on the primary, so they");
+    expect_target_to_refuse("mirror promote m orders" PATIENTLY, "on the primary, so they");
+    publish_orders(SOURCE, 10, 5);
+    expect_jobs_up_to(SOURCE, "jobs", 15);
 }
 
 static void expect_other_end_to_be_added(const char *options)
@@ -263,6 +292,13 @@ static void back_up_subscription(void)
     flotilla_run(HERE->f, TWO_ROUNDS_MS);
 }
 
+static void restore_topic_with_warning(const char *operands, const char *words)
+{
+    struct sim_operator op = { HERE->f, .admin = HERE->admin };
+    if (operator_runs(&op, "topic restore %s" PATIENTLY, operands) != 0) fail_msg("%s", op.error);
+    expect_words(slice_of_text(op.output), words);
+}
+
 TEST(restored_cluster_continues_its_subscriptions)
 {
     back_up_subscription();
@@ -275,7 +311,7 @@ TEST(restored_cluster_continues_its_subscriptions)
 TEST(restored_copy_of_a_queue_has_no_subscriptions)
 {
     back_up_subscription();
-    run_at(HERE, "topic restore jobs --as copy" PATIENTLY);
+    restore_topic_with_warning("jobs --as copy", "queue subscribe copy orders");
     publish_orders(HERE, 10, 5);
     expect_jobs_up_to(HERE, "jobs", 15);
     expect_jobs_up_to(HERE, "copy", 10);
@@ -286,7 +322,7 @@ TEST(restored_topic_has_lost_its_subscribers_with_its_deletion)
 {
     back_up_subscription();
     run_at(HERE, "topic delete orders --wait --yes");
-    run_at(HERE, "topic restore orders" PATIENTLY);
+    restore_topic_with_warning("orders", "queue subscribe jobs orders");
     publish_orders(HERE, 10, 5);
     expect_jobs_up_to(HERE, "jobs", 10);
     assert_false(is_subscribed_here("jobs"));
