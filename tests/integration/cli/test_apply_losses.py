@@ -157,7 +157,7 @@ def test_growth_is_blocked_by_a_running_or_stopped_classic_streams_application(s
         done = shared_cluster.run("apply", file("topics: {counted: {partitions: 2}}"))
         assert done.returncode == FAILED and "streams group count may stop" in done.stdout
         assert stopped_groups("uncounted") == []
-        c.ask("OffsetCommit", 5, **member, generation_id=joined["generation_id"],
+        c.ask("OffsetCommit", 5, **member, generation_id_or_member_epoch=joined["generation_id"],
               topics=[{"name": "counted", "partitions": [{}]}])
         assert c.ask("LeaveGroup", 1, **member)["error_code"] == 0
     assert [stopped_groups(topic) for topic in ("counted", "uncounted")] == [["count"], []]

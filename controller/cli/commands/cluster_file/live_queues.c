@@ -79,9 +79,10 @@ void live_declare_queue(struct live_reading *r, const struct topic_settings *top
 /* Whether an option expresses the setting, or every new queue has it. */
 static bool is_expressed(struct live_reading *r, const struct source_setting *s)
 {
-    static const char *const implied[] = { TOPIC_QUEUE_DEDUPLICATE, TOPIC_QUEUE_GROUP,
-                                           TOPIC_QUEUE_RETENTION, TOPIC_QUEUE_SUBSCRIPTIONS,
-                                           (SQS_SETTING_REDRIVE_ARN) };
+    static const char *const implied[] = { TOPIC_QUEUE_DEDUPLICATE,   TOPIC_QUEUE_GROUP,
+                                           TOPIC_QUEUE_RETENTION,     TOPIC_QUEUE_SUBSCRIPTIONS,
+                                           (SQS_SETTING_REDRIVE_ARN), (SQS_SETTING_CREATED),
+                                           (SQS_SETTING_MODIFIED) };
     const struct topic_option *option = topic_option_find(s->name);
     if (slice_equal_text(s->name, "max.message.bytes"))
         return slice_equal_text(s->value,
