@@ -592,6 +592,26 @@ static void plan_settings(struct planning *p, const char *name)
     scratch_end(cli, outer);
 }
 
+/* Also true if a partition is unavailable. */
+static bool has_records_on_primary(struct planning *p, const char *name, uint32_t n)
+{
+    const struct partition_offset *starts = offsets_of(p, &p->primary, OFFSET_START, name, n);
+    const struct partition_offset *ends = offsets_of(p, &p->primary, OFFSET_END, name, n);
+    for (uint32_t i = 0; i < n; i++)
+        if (ends[i].offset < 0 || ends[i].offset > starts[i].offset) return true;
+    return false;
+}
+
+static bool is_queue_on_primary(struct planning *p, const char *name)
+{
+    struct topic_settings settings;
+    struct arena outer = scratch_begin(p->primary.cli);
+    bool is_queue = read_settings(&p->primary, name, &settings) == CLI_DONE &&
+                    inventory_config(&settings).sqs_created_ms != 0;
+    scratch_end(p->primary.cli, outer);
+    return is_queue;
+}
+
 static void plan_topic(struct planning *p, const struct metadata_topic_result *theirs)
 {
     struct mirror_return *r = p->r;
@@ -634,6 +654,11 @@ static void plan_topic(struct planning *p, const struct metadata_topic_result *t
             &r->plan, FINDING_WARNING, "topics", name,
             "the standby has lost records that an earlier run had copied. They are saved in %s, and the topic is copied again",
             r->tails_directory);
+    else if (!is_original && !has_records_on_primary(p, name, ours->partitions.n))
+        findings_add(
+            &r->plan, FINDING_BLOCKER, "topics", name,
+            "each cluster has created a topic of this name, and the primary's has no records. Stop applying cluster files to the primary, and run there: flotilla %s delete %s",
+            is_queue_on_primary(p, name) ? "queue" : "topic", name);
     else if (!is_original)
         findings_add(
             &r->plan, FINDING_BLOCKER, "topics", name,
@@ -648,16 +673,6 @@ static void plan_topic(struct planning *p, const struct metadata_topic_result *t
         ARRAY_APPEND(&p->continued, (struct log_pair){ name, .partitions_n = ours->partitions.n });
     p->has_new_topics |= copy == NULL;
     if (is_original && copier == NULL && r->stage == RETURN_NOT_BEGUN) plan_settings(p, name);
-}
-
-/* Also true if a partition is unavailable. */
-static bool has_records_on_primary(struct planning *p, const char *name, uint32_t n)
-{
-    const struct partition_offset *starts = offsets_of(p, &p->primary, OFFSET_START, name, n);
-    const struct partition_offset *ends = offsets_of(p, &p->primary, OFFSET_END, name, n);
-    for (uint32_t i = 0; i < n; i++)
-        if (ends[i].offset < 0 || ends[i].offset > starts[i].offset) return true;
-    return false;
 }
 
 /* The standby may have deleted it. An ordinary topic then only takes space, but a queue would run
