@@ -9,6 +9,7 @@
  * Once a second, connections are closed whose peer certificate has expired, has been revoked, or was
  * issued by a CA that is no longer trusted. */
 #include <openssl/evp.h>
+#include <openssl/ssl.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -283,6 +284,13 @@ struct tls_http tls_http_of(const struct env *env)
                               .key = set->http_key.text,
                               .token = set->http_token.text,
                               .failure = failure[0] != '\0' ? failure : NULL };
+}
+
+bool tls_own_identity(const struct tls *t, enum tls_user_name user_name, struct secure_peer *out)
+{
+    const SSL_CTX *ssl = t->contexts->cluster.ssl;
+    const X509 *certificate = ssl != NULL ? SSL_CTX_get0_certificate(ssl) : NULL;
+    return certificate != NULL && tls_identity_of(certificate, user_name, out) == NULL;
 }
 
 /* ---- established connections ---- */

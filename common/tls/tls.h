@@ -71,6 +71,8 @@ struct tls_http {
 };
 /* Of the process's struct tls, if it has one. The texts are valid until the loop's next callback. */
 struct tls_http tls_http_of(const struct env *env);
+/* What its own certificate names. False if it has none, or one without a single identity. */
+bool tls_own_identity(const struct tls *t, enum tls_user_name user_name, struct secure_peer *out);
 void tls_add_metrics(struct tls *t, struct metrics *m);
 /* Waits for running jobs, frees `t` and calls back, never from inside. */
 void tls_close(struct tls *t, void (*on_closed)(void *arg), void *arg);

@@ -91,7 +91,8 @@ def test_every_kind_is_created_changed_and_pruned_and_a_second_run_has_no_step(c
     file("owns: [shop.*, shop-*]\ntopics: {shop.orders: {partitions: 3}, "
          "shop.later: {deliver-to: shop.orders, partitions: 3}}\n"
          "queues: {shop-jobs: {accept: [subscription shop.orders to none]}, shop-failed: {}, shop-orders.fifo: {}}\n"
-         "groups: {shop-billing: {}, shop-workers: {}}\nschemas: {shop.orders-value: {}}\nusers: {shop: {}}")
+         "groups: {shop-billing: {}, shop-workers: {}}\nschemas: {shop.orders-value: {}}\nusers: {shop: {}}\n"
+         "acls: [{principal: intern, deny: true, operation: [all], topic: [shop.], prefixed: true, absent: true}]")
     listed = cluster.flotilla("apply", path)
     assert "? acl delete User:reports --group shop-reports --operation read  # needs --prune" in listed
     assert len(cluster.ask("acl", "list", "reports")) == 3
@@ -315,6 +316,19 @@ def test_a_reviewer_sees_the_plan_and_a_team_applies_it_with_prefixed_acls(tmp_p
         assert "shop.more" not in topics(cluster)
 
 
+def test_a_certificates_user_neither_prunes_nor_denies_itself(tmp_path, file):
+    with SecureCluster(tmp_path / "cluster", settings=SMALL) as cluster:
+        cluster.flotilla("acl", "add", "ci", "--operation", "all", "--cluster")
+        cluster.flotilla("acl", "add", "ci", "--operation", "all", "--topic", "web.", "--prefixed")
+        ci = ("--certs", cluster.issue_user("ci"))
+        shown = cluster.flotilla("apply", file("owns: [web.*]\ntopics: {web.t: {}}"), "--prune", *ci)
+        assert "stays because it names you" in shown and len(cluster.ask("acl", "list", "ci")) == 2
+        path = file("acls: [{principal: '*', deny: true, operation: [alter], cluster: true}]")
+        done = cluster.run("apply", path, *ci)
+        assert done.returncode == USAGE and "would lock you out" in done.stderr
+        cluster.flotilla("apply", path)
+
+
 def test_a_replaced_password_takes_effect_only_with_set_passwords(tmp_path, file):
     with SecureCluster(tmp_path / "cluster", settings=SMALL) as cluster:
         path = file("users: {ann: {password-file: password, iterations: 4096}}")
@@ -336,9 +350,9 @@ def test_one_pipeline_serves_a_standby_and_applies_in_full_after_a_failover(star
                   "--timeout", "90s")
     path = file("cluster: {config: {log.segment.bytes: 64MiB}}\ntopics: {orders: {}, refunds: {}, local-log: {}}\n"
                 "acls: [{principal: ann, producer: true, topic: [refunds]}]")
-    assert "= topic refunds is left to mirror east" in west.flotilla("apply", path)
-    assert "local-log" in topics(west) and "refunds" not in topics(west) and west.ask("acl", "list") == []
-    west.flotilla("diff", path, "--check")
+    assert "x topic create refunds  # left to mirror east" in west.flotilla("apply", path)
+    assert "local-log" in topics(west) and "refunds" not in topics(west) and len(west.ask("acl", "list")) == 3
+    assert west.run("diff", path, "--check").returncode == FAILED
     west.flotilla("mirror", "failover", "east", "--yes", "--timeout", "90s")
     eventually("the end of the mirror", lambda: west.ask("diff", path)["skipped"] == [])
     west.flotilla("apply", path)

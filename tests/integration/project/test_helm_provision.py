@@ -132,6 +132,24 @@ def test_cluster_files_are_applied_with_their_secrets_and_below_the_values(relea
     assert releases.principals() == set()
 
 
+def test_a_dropped_subscription_fails_each_release_until_it_is_accepted(releases):
+    def files(text):
+        return {"secretMounts": ["passwords"], "clusterFiles": [{"name": "a.yaml", "text": text}]}
+
+    secret = "{password-file: /etc/flotilla/secrets/passwords/vendor}"
+    releases.passwords |= {"no": "no's password", "007": "007's password"}
+    releases.install(users=[user("no"), user("007")], **files(
+        f"users: {{partner: {secret}}}\ntopics: {{ledger: {{}}}}\nqueues: {{feed: {{subscriptions: {{ledger: {{}}}}}}}}\n"
+        "cluster: {config: {message.max.bytes: 77777}}\ngroups: {billing: {lag-limit: 1h}}"))
+    moved = f"users: {{no: {secret}, 007: {secret}}}\n"
+    done = releases.attempt(**files(moved + "queues: {feed: {}}"))
+    assert done.returncode == 1 and "accept: [subscription ledger to none]" in done.stderr
+    releases.install(**files(moved + "queues: {feed: {accept: [subscription ledger to none]}}"))
+    exported = yaml.load(releases.flotilla("export"), yaml.BaseLoader)
+    assert set(exported["users"]) - {"client"} == {"no", "007"} and exported["queues"] == {"feed": {}}
+    assert "groups" not in exported and "77777" not in str(exported)
+
+
 def helm_record(chart, status, **values):
     """The part of Helm's Secret that the hook reads, escaped as Go does it."""
     hooks = [{"name": yaml.safe_load(text)["metadata"]["name"], "kind": "Job", "manifest": text}

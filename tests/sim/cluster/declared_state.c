@@ -39,6 +39,16 @@ static bool is_declarable(const struct config_entry_text *entry)
            strcmp(entry->value, option->preset) != 0;
 }
 
+/* A subscription also stores the offsets at which it began, which depend on the records. */
+static void add_setting_line(json_t *state, const char *topic, const struct config_entry_text *e)
+{
+    const char *start = strstr(e->value, "&from=");
+    const char *rest = start != NULL ? start + strlen("&from=") : "";
+    int n = start != NULL ? (int)(start - e->value) : (int)strlen(e->value);
+    declared_state_add(state, "topic %s %s=%.*s%s", topic, e->name, n, e->value,
+                       rest + strspn(rest, "0123456789,"));
+}
+
 static void add_topic_lines(void *state, const struct cluster_topic *t)
 {
     if (t->is_internal) return;
@@ -46,8 +56,7 @@ static void add_topic_lines(void *state, const struct cluster_topic *t)
     for (size_t i = 0; i < t->partitions_n; i++)
         declared_state_add(state, "topic %s replicas %u", t->name, t->partitions[i].replicas_n);
     for (const struct config_entry_text *e = t->configs; e < t->configs + t->configs_n; e++)
-        if (is_declarable(e))
-            declared_state_add(state, "topic %s %s=%s", t->name, e->name, e->value);
+        if (is_declarable(e)) add_setting_line(state, t->name, e);
 }
 
 static void add_access_lines(json_t *state, const struct access_tables *rows)

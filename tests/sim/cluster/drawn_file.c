@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "common/base/text.h"
 #include "tests/sim/cluster/declared_state.h"
@@ -168,28 +169,46 @@ static void expect_acl(struct drawing *d, const char *permission, const char *pr
                        principal, operation, pattern, topic);
 }
 
-/* A wide Allow with a narrow Deny shows whether the order of the steps is safe. */
-static void draw_acls_of(struct drawing *d, const char *principal)
+/* `topic` is an index, or -1 for all three. */
+static uint32_t requests_of(size_t principal, int topic, bool reads, bool writes)
 {
-    const char *topic = drawn_acl_topics[rng_below(d->rng, 3)];
-    bool is_wide = draws(d, 50);
+    uint32_t bits = 0;
+    for (size_t i = 0; drawn_acl_topics[i] != NULL; i++)
+        if (topic < 0 || i == (size_t)topic)
+            bits |= (reads ? drawn_request_bit(principal, i, false) : 0) |
+                    (writes ? drawn_request_bit(principal, i, true) : 0);
+    return bits;
+}
+
+/* A wide Allow with a narrow Deny shows whether the order of the steps is safe. An Allow on `*` lies outside
+ * `owns`, so it outlives its file. */
+static void draw_acls_of(struct drawing *d, size_t user)
+{
+    const char *principal = drawn_principals[user];
+    int at = (int)rng_below(d->rng, 3);
+    bool is_wide = draws(d, 60), is_owned = draws(d, 60), is_all = draws(d, 40);
     if (is_wide) {
-        text_add(&d->text,
-                 "  - {principal: \"%s\", operation: [read], topic: [shop.], prefixed: true}\n",
-                 principal);
-        expect_acl(d, "Allow", principal, "Read", "prefixed", "shop.");
+        text_add(&d->text, "  - {principal: \"%s\", operation: [%s], topic: %s}\n", principal,
+                 is_all ? "all" : "read", is_owned ? "[shop.], prefixed: true" : "['*']");
+        expect_acl(d, "Allow", principal, is_all ? "All" : "Read",
+                   is_owned ? "prefixed" : "literal", is_owned ? "shop." : "*");
+        d->file.allowed |= requests_of(user, -1, true, is_all);
     }
+    is_all = draws(d, 40);
     if (draws(d, is_wide ? 80 : 20)) {
-        text_add(&d->text, "  - {principal: \"User:%s\", deny: true, operation: read, topic: %s}\n",
-                 principal, topic);
-        expect_acl(d, "Deny", principal, "Read", "literal", topic);
+        text_add(&d->text, "  - {principal: \"User:%s\", deny: true, operation: %s, topic: %s}\n",
+                 principal, is_all ? "all" : "read", drawn_acl_topics[at]);
+        expect_acl(d, "Deny", principal, is_all ? "All" : "Read", "literal", drawn_acl_topics[at]);
+        d->file.denied |= requests_of(user, at, true, is_all);
     }
     if (draws(d, 50)) return;
-    topic = drawn_acl_topics[rng_below(d->rng, 3)];
+    at = (int)rng_below(d->rng, 3);
+    const char *topic = drawn_acl_topics[at];
     text_add(&d->text, "  - {principal: \"%s\", producer: true, topic: [%s]}\n", principal, topic);
     expect_acl(d, "Allow", principal, "Write", "literal", topic);
     expect_acl(d, "Allow", principal, "Describe", "literal", topic);
     expect_acl(d, "Allow", principal, "Create", "literal", topic);
+    d->file.allowed |= requests_of(user, at, false, true);
 }
 
 static void draw_access(struct drawing *d)
@@ -205,9 +224,10 @@ static void draw_access(struct drawing *d)
         text_put(&d->text, "  shop-ci: {password-env: SHOP_CI_PASSWORD}\n");
         declared_state_add(d->file.expected, "user shop-ci");
     }
+    size_t start = d->text.n;
     text_put(&d->text, "acls:\n");
-    for (const char *const *principal = drawn_principals; *principal != NULL; principal++)
-        draw_acls_of(d, *principal);
+    for (size_t user = 0; drawn_principals[user] != NULL; user++) draw_acls_of(d, user);
+    d->file.acls = strdup(d->text.at + start);
     if (draws(d, 30)) return;
     text_put(&d->text, "quotas:\n  - {for-user: shop, ");
     add_key(d, "quota shop/", DRAW(d, quotas));
@@ -238,6 +258,7 @@ struct drawn_file drawn_file_new(struct rng *rng)
 void drawn_file_free(struct drawn_file *file)
 {
     free(file->text);
+    free(file->acls);
     json_decref(file->names);
     json_decref(file->expected);
 }

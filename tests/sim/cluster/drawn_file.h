@@ -14,6 +14,8 @@ struct drawn_file {
     json_t *names; /* the keys are "topic NAME" and "group NAME", for all that it may change */
     json_t
         *expected; /* lines of declared_state.h that hold after it is applied, with all its ACLs */
+    char *acls;    /* the section of that name, as a file of its own */
+    uint32_t allowed, denied;               /* by those ACLs; see drawn_request_bit */
     bool has_short_retention[DRAWN_TOPICS]; /* a minute */
 };
 
@@ -22,5 +24,10 @@ void drawn_file_free(struct drawn_file *file);
 
 /* What the ACLs of such files name. Both end with NULL. */
 extern const char *const drawn_principals[], *const drawn_acl_topics[];
+/* The bit of a request to read or write, by the indexes into those two lists. */
+static inline uint32_t drawn_request_bit(size_t principal, size_t topic, bool writes)
+{
+    return 1U << ((principal * 3 + topic) * 2 + writes);
+}
 
 #endif

@@ -6,6 +6,8 @@
  * Keeps      No step loses records unless the file accepts that.
  * Confined   Nothing changes that the file neither names nor owns.
  * Grants     No moment allows a request that both the first and the last state deny.
+ * Declares   No moment allows a further request that the file does not allow itself, and a Deny leaves only
+ *            if --previous has it.
  * Replays    The printed commands, read as a shell reads them, have the same effect. */
 #include "tests/lib/c/test.h"
 
@@ -35,6 +37,8 @@ static const char other_team[] =
     "  - {principal: other, producer: true, topic: [other.log]}\n"
     "  - {principal: shop, operation: [read], topic: [other.log]}\n"
     "  - {principal: other, operation: [describe], topic: [sho], prefixed: true}\n"
+    "  - {principal: reports, operation: [read], topic: [sho], prefixed: true}\n"
+    "  - {principal: shop-ci, deny: true, operation: [write], topic: [shop.t1]}\n"
     "quotas: [{for-user: other, consumer_byte_rate: 1MiB}]\n";
 
 static struct scene {
@@ -120,7 +124,10 @@ static uint32_t granted_now(void)
                 struct acl_query query = { slice_of_text(principal), .operation = op,
                                            .resource_type = ACL_RESOURCE_TOPIC,
                                            .resource_name = slice_of_text(*topic) };
-                granted = granted << 1 | acl_set_decide(acls, &query).is_allowed;
+                if (acl_set_decide(acls, &query).is_allowed)
+                    granted |=
+                        drawn_request_bit((size_t)(user - drawn_principals),
+                                          (size_t)(topic - drawn_acl_topics), op == ACL_OP_WRITE);
             }
     return granted;
 }
@@ -330,12 +337,24 @@ static void check_records_are_kept(const struct old_records *r, const struct dra
 
 /* ---- the other invariants ---- */
 
-static bool is_shops_acl(const char *line)
+/* What a run may remove. */
+struct removals {
+    bool prunes;
+    const struct drawn_file *previous; /* whose ACLs are given to --previous; may be NULL */
+};
+
+static bool is_shops_allow(const char *line)
 {
-    return strstr(line, "acl ") == line && strstr(line, ":shop.") != NULL;
+    return strstr(line, "acl Allow ") == line && strstr(line, ":shop.") != NULL;
 }
 
-static bool may_change(const char *line, const struct drawn_file *file, bool prunes)
+static bool was_declared_acl(const char *line, struct removals removals)
+{
+    return removals.previous != NULL && strstr(line, "acl ") == line &&
+           json_object_get(removals.previous->expected, line) != NULL;
+}
+
+static bool may_change(const char *line, const struct drawn_file *file, struct removals removals)
 {
     const char *name;
     json_t *unused;
@@ -344,23 +363,30 @@ static bool may_change(const char *line, const struct drawn_file *file, bool pru
         if (strstr(line, name) == line && line[strlen(name)] == ' ') return true;
     }
     if (strstr(line, "cluster ") == line) return strstr(file->text, "cluster:") != NULL;
-    return (prunes && is_shops_acl(line)) || strstr(line, "quota shop/ ") == line;
+    return (removals.prunes && is_shops_allow(line)) || was_declared_acl(line, removals) ||
+           strstr(line, "quota shop/ ") == line;
 }
 
-static void check_result(const struct drawn_file *file, bool prunes, json_t *before, json_t *after)
+static void check_result(const struct drawn_file *file, struct removals removals, json_t *before,
+                         json_t *after)
 {
     const char *line;
     json_t *unused;
     demand_subset("Converges", file->expected, after);
     json_object_foreach(before, line, unused)
     {
-        DEMAND("Confined", may_change(line, file, prunes) || json_object_get(after, line), line);
+        DEMAND("Declares",
+               strstr(line, "acl Deny ") != line || was_declared_acl(line, removals) ||
+                   json_object_get(after, line),
+               line);
+        DEMAND("Confined", may_change(line, file, removals) || json_object_get(after, line), line);
     }
     json_object_foreach(after, line, unused)
     {
         DEMAND("Confined", strstr(line, "other") == NULL || json_object_get(before, line), line);
-        DEMAND("Converges", !prunes || !is_shops_acl(line) || json_object_get(file->expected, line),
-               line);
+        bool must_leave = (removals.prunes && is_shops_allow(line)) ||
+                          (was_declared_acl(line, removals) && strstr(line, "acl Allow ") == line);
+        DEMAND("Converges", !must_leave || json_object_get(file->expected, line), line);
     }
 }
 
@@ -383,9 +409,13 @@ struct outcome {
 };
 
 static struct outcome apply_second_file(const struct drawn_file *first,
-                                        const struct drawn_file *second, bool prunes)
+                                        const struct drawn_file *second, struct removals removals)
 {
-    struct release release = { second->text, .options = prunes ? "--prune" : NULL };
+    char options[64];
+    int previous = text_file(removals.previous != NULL ? removals.previous->acls : "{}");
+    snprintf(options, sizeof options, "--previous /proc/self/fd/%d%s", previous,
+             removals.prunes ? " --prune" : "");
+    struct release release = { second->text, .options = options };
     struct old_records records = write_old_records(first);
     json_t *before = declared_state_of(w.f);
     demand_subset("Converges", first->expected, before);
@@ -400,10 +430,12 @@ static struct outcome apply_second_file(const struct drawn_file *first,
     size_t kills = apply_with_kills(&release);
     DEMAND("Converges", count_steps(&release) == 0, second->text);
     DEMAND("Grants", (w.ever_granted & ~(granted_before | granted_now())) == 0, o.plan);
+    DEMAND("Declares",
+           (w.ever_granted & ~granted_before & ~(second->allowed & ~second->denied)) == 0, o.plan);
     assert_true(kills > 0 || steps < 2);
     settle_cluster();
     o.state = declared_state_of(w.f);
-    check_result(second, prunes, before, o.state);
+    check_result(second, removals, before, o.state);
     uint64_t version = metadata_version();
     DEMAND("Converges", run_on("apply", &release) == CLI_DONE && metadata_version() == version,
            second->text);
@@ -417,6 +449,7 @@ static struct outcome apply_second_file(const struct drawn_file *first,
     json_decref(before);
     json_decref(release.accepted);
     kafka_free(records.k);
+    close(previous);
     return o;
 }
 
@@ -432,7 +465,9 @@ static void run_story(void *unused, uint64_t seed)
     struct rng rng = { seed };
     struct drawn_file first = drawn_file_new(&rng), second = drawn_file_new(&rng);
     open_cluster_with(seed, &first);
-    struct outcome o = apply_second_file(&first, &second, seed % 4 != 0);
+    struct outcome o =
+        apply_second_file(&first, &second,
+                          (struct removals){ seed % 4 != 0, seed % 2 == 0 ? &first : NULL });
     close_cluster();
 
     open_cluster_with(seed, &first);

@@ -5,6 +5,9 @@
  *     access key and certificate that a user has ever had against each broker's own authenticator.
  *     A return undoes no revocation of either cluster, and keeps what only one of them has changed.
  * A10 The check fails while the copy's mode or options allow more than the original's. */
+#include <sys/mman.h>
+#include <unistd.h>
+
 #include "common/remote/backup_keys.h"
 #include "common/rpc/gate.h"
 #include "common/security/access_key.h"
@@ -462,6 +465,25 @@ TEST(second_list_of_users_is_adopted_and_administrators_only_by_name)
     must(TARGET, "mirror resume m --adopt-user admin --yes");
     EVENTUALLY(logs_in(TARGET, "admin", "east"));
     assert_true(logs_in(TARGET, "local", "west") && logs_in(TARGET, "excluded", "west"));
+}
+
+TEST(a_plan_sets_the_password_of_an_own_user_and_leaves_a_copy_to_the_mirror)
+{
+    static const char file[] = "users: {own: {password-env: A}, copy: {password-env: B}}";
+    int fd = memfd_create("cluster-file", 0);
+    assert_int_equal(write(fd, file, strlen(file)), strlen(file));
+    begin_with_primary(3);
+    set_password(SOURCE, "own", "east");
+    set_password(SOURCE, "copy", "east");
+    set_password(TARGET, "own", "west");
+    struct alter_mirror_request q = standby_of(SOURCE);
+    mirror_admin_require(TARGET, &q);
+    EVENTUALLY(logs_in(TARGET, "copy", "east"));
+    flotilla_run(t.target.f, 3000);
+    must(TARGET, arena_printf(&arena, "diff --set-passwords /proc/self/fd/%d", fd));
+    expect_words(slice_of_text(last.output), "~ user password own");
+    expect_words(slice_of_text(last.output), "= user copy is left to mirror m\n1 step,");
+    close(fd);
 }
 
 TEST(own_user_is_never_changed_and_fails_the_check_while_it_differs_from_its_namesake)

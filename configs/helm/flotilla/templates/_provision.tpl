@@ -5,14 +5,13 @@ The hook provision makes the cluster match clusterFiles, topics, users and acls:
 2. Append them to the topic __flotilla_chart, which records what releases have declared.
 3. Apply them, with the passwords.
 4. For each earlier record, remove what it has and this release lacks.
-5. Drop the earlier records, and check that no difference is left.
+5. Check that no difference and nothing of an earlier record is left, and only then drop those records.
 
 After a failure the records stay, so the next release also removes what a failed one has added. They
 are in the cluster, because Argo CD and helm template tell a chart nothing about its earlier releases.
 */}}
 {{- define "flotilla.provisionScript" -}}
-{{- $f := include "flotilla.facts" . | fromYaml }}
-{{- $declared := include "flotilla.declaredAccess" . | fromYaml -}}
+{{- $f := include "flotilla.facts" . | fromYaml -}}
 {{ include "flotilla.growScript" . }}
 umask 077
 work=$(mktemp -d -p /dev/shm)
@@ -21,8 +20,6 @@ cd "$work"
 cat > values.yaml << 'END'
 {{ include "flotilla.valuesFile" . }}
 END
-echo '{{ $declared.ownUsers | b64enc }}' | base64 -d > users
-echo '{{ $declared.allUsers | b64enc }}' | base64 -d > kept-users
 set -- {{ include "flotilla.clusterFilePaths" . }}values.yaml
 {{- range $i, $user := .Values.users }}
 cat /etc/flotilla/admin/password-{{ $i }} > password-{{ $i }} ||
@@ -39,7 +36,7 @@ run "The list of topics" /dev/null topic list --output json > topics
 {{- if not (include "flotilla.declaresObjects" .) }}
 [ -s records ] || grep -q "\"$history\"" topics || exit 0
 {{- end }}
-{{- if $declared.namesGroup }}
+{{- if include "flotilla.namesGroup" . }}
 {{ include "flotilla.awaitGroups" . }}
 {{- end }}
 converge diff "$@" > /dev/null
@@ -51,25 +48,17 @@ run "The ACL of $history" /dev/null acl add '*' --deny --operation all --topic $
 run "The topic $history" /dev/null topic create $history --if-not-exists --partitions 1 \
     --config cleanup.policy=delete --config retention.ms=-1 --config retention.bytes=-1 > /dev/null
 run "The topic $history" /dev/null consume $history --from beginning > stored
-pack users "$@" > record
+pack "$@" > record
 tail -n 1 stored | cmp -s - record || run "The topic $history" record produce $history > /dev/null
 grep -vxFf record stored >> records || true
 
 converge apply --set-passwords "$@"
-while read -r users files; do
-    previous= n=0
-    for file in $files; do
-        n=$((n + 1)) previous="$previous --previous previous-$n.yaml"
-        unpack "$file" > previous-$n.yaml
-    done
-    converge apply $previous "$@"
-    unpack "$users" > previous-users
-    while IFS= read -r user; do
-        grep -qxFe "$user" kept-users || run users /dev/null user delete --if-exists -- "$user"
-    done < previous-users
-done < records
+converge_records apply "$@"
+# A Deny of one record stays until the Allows of the others have left.
+[ "$(wc -l < records)" -le 1 ] || converge_records apply "$@"
+converge_records diff --check "$@" > /dev/null
+[ -s records ] || converge diff --check "$@" > /dev/null
 run "The topic $history" /dev/null topic trim $history --to -1 > /dev/null
-converge diff --check "$@" > /dev/null
 {{- end }}
 
 {{- define "flotilla.provisionFunctions" -}}
@@ -83,6 +72,17 @@ pack() {
 unpack() {
     printf '%s\n' "$1" | base64 -d | gunzip || fail "The topic $history has a record that the chart did not write."
 }
+# Runs the command once for each earlier record, with that record's files as --previous.
+converge_records() {
+    while read -r files; do
+        previous= n=0
+        for file in $files; do
+            n=$((n + 1)) previous="$previous --previous previous-$n.yaml"
+            unpack "$file" > previous-$n.yaml
+        done
+        converge "$@" --delete-users $previous
+    done < records
+}
 # A step can fail while a pod restarts, or while a subchart's other Job runs the same step.
 converge() {
     failures=0
@@ -90,9 +90,11 @@ converge() {
         status=0
         flotilla "$@" < /dev/null > log 2>&1 || status=$?
         [ "$status" = 0 ] || [ "$status" = 3 ] || failures=$((failures + 1))
-        [ "$status" != 0 ] && [ "$status" != 2 ] && [ "$failures" -lt 3 ] || break
+        limit=3
+        ! grep -q '^x .*left to mirror' log || limit=20 # it copies the primary's changes every 30 s
+        [ "$status" != 0 ] && [ "$status" != 2 ] && [ "$failures" -lt "$limit" ] || break
         sleep 2
-        [ "$status" = 3 ] || cat log
+        [ "$status" = 3 ] || [ "$failures" -ge 3 ] || cat log
     done
     [ "$status" != 0 ] || { cat log; return; }
     cat log >&2
@@ -126,19 +128,11 @@ acls:
 {{- end }}
 {{- end }}
 
-{{/* The lines of names in users, those with clusterFiles too, and whether an ACL names a group. */}}
-{{- define "flotilla.declaredAccess" -}}
-{{- $own := list }}{{ $acls := list .Values.acls }}
-{{- range .Values.users }}{{ $own = append $own .name }}{{ end }}
-{{- $all := $own }}
-{{- range .Values.clusterFiles }}
-{{- $file := fromYaml .text }}
-{{- if kindIs "map" $file.users }}{{ $all = concat $all (keys $file.users | sortAlpha) }}{{ end }}
-{{- $acls = append $acls $file.acls }}
-{{- end -}}
-ownUsers: {{ append $own "" | join "\n" | toJson }}
-allUsers: {{ append $all "" | join "\n" | toJson }}
-namesGroup: {{ contains "\"principal\":\"Group:" (toJson $acls) }}
+{{/* Not empty if an ACL names a group. */}}
+{{- define "flotilla.namesGroup" -}}
+{{- $acls := list .Values.acls }}
+{{- range .Values.clusterFiles }}{{ $acls = append $acls (fromYaml .text).acls }}{{ end }}
+{{- if contains "\"principal\":\"Group:" (toJson $acls) }}true{{ end }}
 {{- end }}
 
 {{- define "flotilla.awaitGroups" -}}
@@ -168,7 +162,7 @@ describe_command() { # VALUE INPUT GROUP COMMAND OPTION... -- NAME
         *) [ "$group" = user ] || echo "  ${word#--}: true"; continue ;;
         esac
         case $group:$key in
-        user:*) printf '%s\n' "$word" >> old-users ;;
+        user:*) printf '%s\n' "$word" | sed "s/'/''/g; s/.*/  '&': {password-env: UNUSED}/" >> old-users.yaml ;;
         *:principal) printf '%s\n' "$word" | sed "s/'/''/g; s/.*/  principal: '&'/" ;;
         *) printf '%s\n' "$word" | sed "s/'/''/g; s/.*/  - '&'/" ;;
         esac
@@ -182,9 +176,9 @@ for release in /etc/flotilla/releases/v*; do
         sed 's/\\\\/\\u005c/g; s/\\n/\n/g; s/\\"/"/g; s/\\u003c/</g; s/\\u003e/>/g; s/\\u0026/\&/g; s/\\u005c/\\/g; s/[$][$]/$/g' |
         sed -nE "s/^ *run ('(acls|users)\[)/describe_command \1/p" > old-commands
     [ -s old-commands ] || continue
-    : > old-users
+    echo users: > old-users.yaml
     (password=unused && echo acls: && . ./old-commands) > old.yaml
-    pack old-users old.yaml >> records
+    pack old-users.yaml old.yaml >> records
 done
 {{- end }}
 

@@ -31,6 +31,7 @@ static int read_files(struct cli *cli, struct session *s)
         (previous_n > 0 && cluster_files_read(cli, args->groups, previous, previous_n, &s->previous,
                                               &err) != STATUS_OK))
         return cli_fail(cli, CLI_USAGE, "%s", err.text);
+    declarations_add_dropped(&s->files, &s->previous);
     return CLI_DONE;
 }
 
@@ -80,7 +81,9 @@ static int make_plan(struct cli *cli, struct session *s, enum plan_purpose purpo
                                                  .prunes = args_has(cli->args, "prune"),
                                                  .sets_passwords =
                                                      args_has(cli->args, "set-passwords"),
-                                                 .is_review = purpose == PLAN_TO_SHOW },
+                                                 .is_review = purpose == PLAN_TO_SHOW,
+                                                 .deletes_users =
+                                                     args_has(cli->args, "delete-users") },
                         &s->plan);
     json_decref(schema_checks);
     if (failed != CLI_DONE) return failed;

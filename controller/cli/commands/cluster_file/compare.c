@@ -43,29 +43,16 @@ const char *comparer_title(struct comparer *c, const struct declaration *d)
 bool comparer_find_live(struct comparer *c, const struct declaration *d,
                         const struct declaration **live)
 {
-    const char *mirror = live_cluster_mirror_of(c->in->live, d->kind, d->name);
     struct live_object found = live_cluster_find(c->in->live, d->kind, d->name);
     *live = found.state == LIVE_PRESENT ? found.declaration : NULL;
-    if (mirror != NULL)
-        plan_remark(c->plan, REMARK_SKIPPED, d->place, "%s is left to mirror %s",
-                    comparer_title(c, d), mirror);
-    else if (found.state == LIVE_UNKNOWN)
+    comparer_note_holder(c, d, found.state == LIVE_PRESENT);
+    if (found.state == LIVE_UNKNOWN)
         plan_remark(c->plan, REMARK_UNKNOWN, d->place, "%s is unknown: %s", comparer_title(c, d),
                     found.reason);
     else if (found.state == LIVE_CONFLICT)
         plan_remark(c->plan, REMARK_ERROR, d->place, "%s cannot be declared here: %s",
                     comparer_title(c, d), found.reason);
-    return mirror == NULL && (found.state == LIVE_PRESENT || found.state == LIVE_ABSENT);
-}
-
-bool comparer_awaits_mirror(struct comparer *c, const struct declaration *d,
-                            enum declaration_kind kind, const char *name)
-{
-    const char *mirror = name != NULL ? live_cluster_mirror_of(c->in->live, kind, name) : NULL;
-    if (mirror == NULL) return false;
-    plan_remark(c->plan, REMARK_SKIPPED, d->place, "%s waits until mirror %s promotes %s %s",
-                comparer_title(c, d), mirror, declaration_noun(kind), name);
-    return true;
+    return found.state == LIVE_PRESENT || found.state == LIVE_ABSENT;
 }
 
 bool comparer_creates(const struct comparer *c, enum declaration_kind kind, const char *name)
@@ -182,7 +169,9 @@ static void list_undeclared(struct comparer *c)
 
 void compare_cluster(const struct compare_input *in, struct plan *out)
 {
-    struct comparer c = { .in = in, .plan = out, .args = malloc(sizeof *c.args) };
+    struct comparer c = {
+        .in = in, .plan = out, .args = malloc(sizeof *c.args), .withheld = json_object()
+    };
     ASSERT(c.args != NULL);
     if (reaches_cluster(&c)) {
         check_activity(&c);
@@ -196,7 +185,9 @@ void compare_cluster(const struct compare_input *in, struct plan *out)
         compare_quotas(&c);
         compare_acls(&c);
         list_undeclared(&c);
+        compare_withhold_steps(&c);
         plan_sort(out);
     }
+    json_decref(c.withheld);
     free(c.args);
 }

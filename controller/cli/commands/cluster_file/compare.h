@@ -19,7 +19,8 @@ struct compare_input {
      * command gave no verdict, the row has only "failure", and "is_mistake" if the file is the cause. */
     const json_t *schema_checks;
     bool prunes, sets_passwords;
-    bool is_review; /* another user may apply the plan */
+    bool is_review;     /* another user may apply the plan */
+    bool deletes_users; /* that only the previous files have */
 };
 
 /* `out` is initialized and empty. */

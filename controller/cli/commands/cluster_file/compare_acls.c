@@ -1,8 +1,14 @@
 /* Compares ACLs as sets of bindings, because one entry of a file stands for several. An ACL belongs to the
- * files that own its resource. */
+ * files that own its resource.
+ *
+ * Removing a Deny grants access, so the absence of one never removes it. The files must say so, with
+ * `absent` or by having declared it before. */
 #include "common/base/queue_names.h"
 #include "common/base/text.h"
+#include "common/security/deny_match.h"
 #include "controller/cli/commands/cluster_file/compare_impl.h"
+#include "controller/cli/commands/cluster_file/export_acls.h"
+#include "controller/cli/commands/cluster_file/live_reading.h"
 #include "controller/cli/commands/security/acl_commands.h"
 #include "proto/mirror_selection.h"
 
@@ -12,10 +18,12 @@ typedef ARRAY_OF(struct acl_binding) binding_list;
 
 struct acl_comparer {
     struct comparer *c;
-    json_t *wanted, *previous, *live; /* sets of bindings */
-    json_t *principals;               /* that the files name, or whose owned ACLs they lack */
-    json_t *skipped;   /* from each mirror to the number of wanted ACLs that it decides */
-    binding_list read; /* of the latest command line */
+    json_t *wanted, *absent, *previous, *live; /* sets of bindings */
+    json_t *copies;                      /* from bindings to the mirrors that have copied them */
+    json_t *administrators, *inspectors; /* principals; see note_operator */
+    live_names topics, groups;           /* that the files declare, in order */
+    json_t *principals;                  /* that the files name, or whose owned ACLs they lack */
+    binding_list read;                   /* of the latest command line */
     struct text key;
 };
 
@@ -130,16 +138,77 @@ static void add_step(struct acl_comparer *a, struct draft *take_line, const stru
     step->depends = a->c->admits_acls;
 }
 
-static bool is_missing(struct acl_comparer *a, const struct acl_binding *acl)
+static bool is_deny(const struct acl_binding *acl)
 {
-    const char *mirror = live_cluster_mirror_of_acl(a->c->in->live, acl), *key = key_of(a, acl);
+    return acl->permission == ACL_PERMISSION_DENY;
+}
+
+static const char *rule_of(struct acl_comparer *a, const struct acl_binding *acl)
+{
+    char rule[ACL_BINDING_TEXT_SIZE];
+    acl_binding_text(acl, rule);
+    return plan_printf(a->c->plan, "%s", rule);
+}
+
+/* Whether the ACL's pattern covers a topic, queue or group that the files declare. */
+static bool covers_declared(const struct acl_comparer *a, const struct acl_binding *acl)
+{
+    if (acl->resource_type != ACL_RESOURCE_TOPIC && acl->resource_type != ACL_RESOURCE_GROUP)
+        return false;
+    const live_names *names = acl->resource_type == ACL_RESOURCE_TOPIC ? &a->topics : &a->groups;
+    size_t low = 0, high = names->n;
+    while (low < high) { /* the names that begin with a prefix follow it directly */
+        size_t middle = low + (high - low) / 2;
+        if (slice_compare(names->at[middle], acl->resource_name) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return names->n > 0 && acl_binding_applies_to(acl, names->at[low < names->n ? low : 0]);
+}
+
+static bool names_caller(const struct live_cluster *live, struct slice principal)
+{
+    return (live->caller != NULL && slice_equal_text(principal, live->caller)) ||
+           (live->caller_subject != NULL && slice_equal_text(principal, live->caller_subject));
+}
+
+static bool has_operation(const struct acl_binding *acl, enum acl_operation operation)
+{
+    return (acl_binding_operations(acl) & 1U << operation) != 0;
+}
+
+/* Denies are added first. After this one, the caller could not finish the run, or make another plan. */
+static bool locks_caller_out(const struct acl_comparer *a, const struct acl_binding *acl)
+{
+    const struct live_cluster *live = a->c->in->live;
+    if (!is_deny(acl) || live->is_caller_exempt || !slice_equal_text(acl->host, ACL_WILDCARD) ||
+        !(slice_equal_text(acl->principal, ACL_ANY_USER) || names_caller(live, acl->principal)))
+        return false;
+    if (acl->resource_type == ACL_RESOURCE_CLUSTER)
+        return has_operation(acl, ACL_OP_ALTER) || has_operation(acl, ACL_OP_DESCRIBE);
+    return covers_declared(a, acl) &&
+           (has_operation(acl, ACL_OP_DESCRIBE) || has_operation(acl, ACL_OP_DESCRIBE_CONFIGS));
+}
+
+/* A mirror tolerates a local ACL, and a standby's mirror adopts it once the source has it too. */
+static bool is_missing(struct acl_comparer *a, const struct declaration *d,
+                       const struct acl_binding *acl)
+{
+    const char *key = key_of(a, acl);
     if (table_has(a->wanted, key)) return false;
     json_object_set_new_nocheck(a->wanted, key, json_null());
-    if (mirror != NULL)
-        json_object_set_new_nocheck(a->skipped, mirror,
-                                    json_integer(tree_number(a->skipped, mirror) + 1));
-    return mirror == NULL && a->c->in->live->unlisted[DECLARED_ACL] == NULL &&
-           !table_has(a->live, key);
+    if (table_has(a->absent, key))
+        plan_remark(a->c->plan, REMARK_ERROR, d->place, "'%s' is also declared as absent",
+                    rule_of(a, acl));
+    if (a->c->in->live->unlisted[DECLARED_ACL] != NULL || table_has(a->live, key)) return false;
+    if (declared_find(&d->options, "force") == NULL && locks_caller_out(a, acl))
+        plan_remark(
+            a->c->plan, REMARK_ERROR, d->place,
+            "'%s' would lock you out, so that you could not apply these files. Apply them as "
+            "a super user, or add force: true",
+            rule_of(a, acl));
+    return true;
 }
 
 static bool add_missing(struct acl_comparer *a, const struct declaration *d, size_t part,
@@ -151,7 +220,7 @@ static bool add_missing(struct acl_comparer *a, const struct declaration *d, siz
     table_put(a->principals, text_of(a, a->read.at->principal), "");
     size_t missing_n = 0, taken_n = 0;
     for (size_t i = 0; i < a->read.n; i++)
-        if (is_missing(a, &a->read.at[i])) a->read.at[missing_n++] = a->read.at[i];
+        if (is_missing(a, d, &a->read.at[i])) a->read.at[missing_n++] = a->read.at[i];
     if (missing_n == a->read.n) {
         line = command_of(a, d, part, parts_n);
         add_step(a, &line, d, missing_n);
@@ -165,15 +234,38 @@ static bool add_missing(struct acl_comparer *a, const struct declaration *d, siz
     return true;
 }
 
-static void add_previous(struct acl_comparer *a, const struct declaration *d)
+static bool is_absent(const struct declaration *d)
+{
+    return declared_find(&d->options, "absent") != NULL;
+}
+
+static void add_to_set(struct acl_comparer *a, json_t *set, const struct declaration *d,
+                       struct file_place place)
 {
     a->read.n = 0;
     for (size_t part = 0, parts_n = count_commands(d); part < parts_n; part++) {
         struct draft line = command_of(a, d, part, parts_n);
-        comparer_read(a->c, &line, NO_PLACE, read_bindings, a);
+        if (!comparer_read(a->c, &line, place, read_bindings, a)) break;
     }
     for (size_t i = 0; i < a->read.n; i++)
-        json_object_set_new_nocheck(a->previous, key_of(a, &a->read.at[i]), json_null());
+        json_object_set_new_nocheck(set, key_of(a, &a->read.at[i]), json_null());
+}
+
+static void list_declared_names(struct acl_comparer *a)
+{
+    const struct declarations *files = a->c->in->files;
+    for (size_t kind = DECLARED_TOPIC; kind <= DECLARED_GROUP; kind++)
+        for (size_t i = 0; kind != DECLARED_SUBSCRIPTION && i < files->of[kind].n; i++) {
+            const struct declaration *d = files->of[kind].at[i];
+            live_names *names = kind == DECLARED_GROUP ? &a->groups : &a->topics;
+            if (!d->is_dropped) ARRAY_APPEND(names, slice_of_text(d->name));
+            if (kind == DECLARED_QUEUE)
+                ARRAY_APPEND(&a->groups,
+                             slice_of_text(
+                                 plan_printf(a->c->plan, "%s" SQS_GROUP_SUFFIX, d->name)));
+        }
+    live_names_sort(&a->topics);
+    live_names_sort(&a->groups);
 }
 
 /* ---- the cluster's side ---- */
@@ -204,23 +296,73 @@ static bool owns_resource(struct acl_comparer *a, const struct acl_binding *acl)
     if (files->has_owns)
         return lies_within(&files->owns, acl->resource_name, is_prefix) ||
                (is_part && lies_within(&files->owns, queue, false));
-    if (is_prefix || acl->resource_type == ACL_RESOURCE_TRANSACTIONAL_ID) return false;
-    const char *name = text_of(a, acl->resource_name);
-    return is_part ||
-           declarations_find(files, is_group ? DECLARED_GROUP : DECLARED_TOPIC, name) != NULL ||
-           (!is_group && declarations_find(files, DECLARED_QUEUE, name) != NULL);
+    return !is_prefix && (is_part || covers_declared(a, acl));
 }
 
-/* Why this caller must not remove the ACL, or NULL. */
-static const char *protection_of(struct acl_comparer *a, const struct acl_binding *acl,
-                                 bool was_declared)
+/* Whether the ACL applies to something of the files, although they do not own its whole resource. */
+static bool reaches_owned(const struct acl_comparer *a, const struct acl_binding *acl)
 {
-    const char *caller = a->c->in->live->caller;
-    if (caller != NULL) return slice_equal_text(acl->principal, caller) ? "it names you" : NULL;
-    bool is_vital = acl->resource_type == ACL_RESOURCE_CLUSTER &&
-                    acl->permission == ACL_PERMISSION_ALLOW &&
-                    (acl->operation == ACL_OP_ALL || acl->operation == ACL_OP_ALTER);
-    return is_vital && !was_declared ? "it may name you, and only the server can tell" : NULL;
+    const declared_values *owns = &a->c->in->files->owns;
+    if (acl->resource_type == ACL_RESOURCE_CLUSTER ||
+        acl_options_resource_option(acl->resource_type) == NULL)
+        return false;
+    for (size_t i = 0; i < owns->n; i++)
+        if (acl_binding_applies_to(acl, slice_of_text(owns->at[i].text))) return true;
+    return covers_declared(a, acl);
+}
+
+/* The users of pipelines have their rights on the cluster from another team, and on the files' resources too.
+ * An administrator may alter the cluster, so that it could also grant itself any ACL again. An inspector may
+ * describe it, as the check of a pull request must. Only the server can tell whom a token names. */
+static void note_operator(struct acl_comparer *a, const struct acl_binding *acl)
+{
+    if (acl->resource_type != ACL_RESOURCE_CLUSTER || is_deny(acl) ||
+        slice_equal_text(acl->principal, ACL_ANY_USER))
+        return;
+    const char *key = key_of(a, acl), *principal = text_of(a, acl->principal);
+    bool is_wanted = table_has(a->wanted, key);
+    if (table_has(a->absent, key) || (table_has(a->previous, key) && !is_wanted)) return;
+    bool is_foreign = !is_wanted && !owns_resource(a, acl);
+    if (has_operation(acl, ACL_OP_ALTER) && (is_foreign || a->c->in->live->caller == NULL))
+        table_put(a->administrators, principal,
+                  is_foreign ? "its principal administers the cluster"
+                             : "it may name you, and only the server can tell");
+    if (has_operation(acl, ACL_OP_DESCRIBE) && is_foreign) table_put(a->inspectors, principal, "");
+}
+
+/* Why --prune must not remove the Allow, or NULL. */
+static const char *protection_of(struct acl_comparer *a, const struct acl_binding *acl)
+{
+    const char *principal = text_of(a, acl->principal);
+    if (names_caller(a->c->in->live, acl->principal)) return "it names you";
+    if (table_has(a->administrators, principal)) return tree_text(a->administrators, principal);
+    if (table_has(a->inspectors, principal) &&
+        (acl->operation == ACL_OP_DESCRIBE || acl->operation == ACL_OP_DESCRIBE_CONFIGS))
+        return "its principal may check the files with flotilla diff";
+    return export_can_declare_acl(acl, &(struct err){ 0 }) ? NULL : "no file can declare it";
+}
+
+/* The members of a group are unknown. */
+static bool may_share_caller(struct slice denied, struct slice allowed)
+{
+    return !slice_has_prefix(denied, "User:") || !slice_has_prefix(allowed, "User:") ||
+           slice_equal_text(denied, ACL_ANY_USER) || slice_equal_text(allowed, ACL_ANY_USER) ||
+           slice_equal(denied, allowed) || deny_match(denied, allowed) != DENY_UNRELATED;
+}
+
+/* A Deny for a topic also binds the staging topic and the groups that are named after it. */
+static bool limits(const struct acl_binding *deny, const struct acl_binding *allow)
+{
+    static const char *const suffixes[] = { SQS_STAGING_SUFFIX, SQS_GROUP_SUFFIX, FEED_GROUP_SUFFIX,
+                                            REDRIVE_GROUP_SUFFIX };
+    bool overlaps = acl_binding_overlaps(deny, allow);
+    for (size_t i = 0; !overlaps && deny->resource_type == ACL_RESOURCE_TOPIC &&
+                       i < sizeof suffixes / sizeof *suffixes;
+         i++) {
+        struct slice topic = queue_name_before(allow->resource_name, suffixes[i]);
+        overlaps = topic.n > 0 && acl_binding_applies_to(deny, topic);
+    }
+    return overlaps && may_share_caller(deny->principal, allow->principal);
 }
 
 static int order_bindings(const void *left, const void *right)
@@ -246,10 +388,11 @@ static void add_deletions(struct acl_comparer *a, binding_list *acls, bool are_s
     for (size_t i = 0, taken_n = 0; i < acls->n; i += taken_n) {
         struct draft line = draft_of(a, "delete", acls->at + i, acls->n - i, &taken_n);
         if (!are_steps) {
-            draft_to_extra(&line, NO_PLACE, NULL);
+            draft_to_extra(&line, NO_PLACE,
+                           is_deny(&acls->at[i]) ? "an entry in acls with absent: true" : NULL);
             continue;
         }
-        bool denies = acls->at[i].permission == ACL_PERMISSION_DENY;
+        bool denies = is_deny(&acls->at[i]);
         struct plan_step *step =
             draft_to_step(&line, NULL, denies ? PHASE_REMOVE_DENIES : PHASE_REMOVE_ALLOWS,
                           STEP_REMOVES);
@@ -259,14 +402,19 @@ static void add_deletions(struct acl_comparer *a, binding_list *acls, bool are_s
 }
 
 /* The files may have dropped an Allow on a resource that they do not own, so the plan names those of
- * their principals. Such an ACL may be another team's, so no option removes it. */
+ * their principals, and any that reaches their resources. It may be another team's, so --prune keeps it. */
 static void list_foreign(struct acl_comparer *a, binding_list *allows)
 {
+    size_t n = 0;
+    for (size_t i = 0; i < allows->n; i++)
+        if (table_has(a->principals, text_of(a, allows->at[i].principal)) ||
+            reaches_owned(a, &allows->at[i]))
+            allows->at[n++] = allows->at[i];
+    allows->n = n;
     sort_bindings(allows);
     for (size_t first = 0, end = 0; first < allows->n; first = end) {
         const char *principal = text_of(a, allows->at[first].principal);
         while (end < allows->n && slice_equal_text(allows->at[end].principal, principal)) end++;
-        if (!table_has(a->principals, principal)) continue;
         struct text text = { 0 };
         char rule[ACL_BINDING_TEXT_SIZE];
         for (size_t i = first; i < end && i < first + FOREIGN_SHOWN_MAX; i++) {
@@ -283,81 +431,134 @@ static void list_foreign(struct acl_comparer *a, binding_list *allows)
     }
 }
 
+/* The ACLs of the cluster that the files lack. */
+struct acl_extras {
+    binding_list removed, listed, foreign;
+    binding_list dropped_denies; /* that only the previous files declare */
+    binding_list kept_allows;
+};
+
+/* Returns whether the ACL leaves. */
+static bool try_removal(struct acl_comparer *a, const struct acl_binding *acl, struct acl_extras *x)
+{
+    const char *mirror = tree_text(a->copies, key_of(a, acl));
+    if (mirror == NULL)
+        ARRAY_APPEND(&x->removed, *acl);
+    else
+        plan_remark(a->c->plan, REMARK_MISMATCH, NO_PLACE,
+                    "'%s' is left to mirror %s, which keeps it until its source has removed it",
+                    rule_of(a, acl), mirror);
+    return mirror == NULL;
+}
+
+/* Returns whether the ACL leaves. For a dropped Deny, that is decided later. */
+static bool sort_extra(struct acl_comparer *a, const struct acl_binding *acl, struct acl_extras *x)
+{
+    const char *key = key_of(a, acl);
+    bool was_declared = table_has(a->previous, key);
+    if (table_has(a->absent, key)) return try_removal(a, acl, x);
+    if (!was_declared && !owns_resource(a, acl)) {
+        if (!is_deny(acl)) ARRAY_APPEND(&x->foreign, *acl);
+        return false;
+    }
+    if (is_deny(acl)) {
+        binding_list *to = was_declared ? &x->dropped_denies : &x->listed;
+        ARRAY_APPEND(to, *acl);
+        return false;
+    }
+    const char *protection = !was_declared || names_caller(a->c->in->live, acl->principal)
+                                 ? protection_of(a, acl)
+                                 : NULL;
+    if (protection != NULL) {
+        plan_remark(a->c->plan, was_declared ? REMARK_MISMATCH : REMARK_EXTRA, NO_PLACE,
+                    "'%s' is in no file, and stays because %s", rule_of(a, acl), protection);
+        return false;
+    }
+    table_put(a->principals, text_of(a, acl->principal), "");
+    if (was_declared || a->c->in->prunes) return try_removal(a, acl, x);
+    ARRAY_APPEND(&x->listed, *acl);
+    return false;
+}
+
+/* Its removal must grant only what the files allow themselves. */
+static void drop_deny(struct acl_comparer *a, const struct acl_binding *deny, struct acl_extras *x)
+{
+    for (size_t i = 0; i < x->kept_allows.n; i++) {
+        if (!limits(deny, &x->kept_allows.at[i])) continue;
+        plan_remark(
+            a->c->plan, REMARK_MISMATCH, NO_PLACE,
+            "the files have dropped '%s', which stays because it limits '%s', and that is in "
+            "no file. Declare one of them with absent: true, or the Deny again",
+            rule_of(a, deny), rule_of(a, &x->kept_allows.at[i]));
+        return;
+    }
+    try_removal(a, deny, x);
+}
+
 static void remove_extras(struct acl_comparer *a)
 {
     const struct live_cluster *live = a->c->in->live;
-    binding_list removed = { 0 }, listed = { 0 }, foreign = { 0 };
+    struct acl_extras x = { 0 };
+    for (size_t i = 0; i < live->acls.n; i++) note_operator(a, &live->acls.at[i]);
     for (size_t i = 0; i < live->acls.n; i++) {
         const struct acl_binding *acl = &live->acls.at[i];
-        const char *key = key_of(a, acl);
-        if (table_has(a->wanted, key) || live_cluster_mirror_of_acl(live, acl) != NULL) continue;
-        bool was_declared = table_has(a->previous, key);
-        if (!was_declared && !owns_resource(a, acl)) {
-            if (acl->permission == ACL_PERMISSION_ALLOW) ARRAY_APPEND(&foreign, *acl);
-            continue;
-        }
-        const char *protection = protection_of(a, acl, was_declared);
-        if (protection != NULL) {
-            char rule[ACL_BINDING_TEXT_SIZE];
-            acl_binding_text(acl, rule);
-            plan_remark(a->c->plan, REMARK_EXTRA, NO_PLACE,
-                        "'%s' is in no file, and stays because %s", rule, protection);
-            continue;
-        }
-        table_put(a->principals, text_of(a, acl->principal), "");
-        binding_list *to = was_declared || a->c->in->prunes ? &removed : &listed;
-        ARRAY_APPEND(to, *acl);
+        if (!table_has(a->wanted, key_of(a, acl)) && !sort_extra(a, acl, &x) && !is_deny(acl))
+            ARRAY_APPEND(&x.kept_allows, *acl);
     }
-    add_deletions(a, &removed, true);
-    add_deletions(a, &listed, false);
-    list_foreign(a, &foreign);
-    ARRAY_FREE(&removed);
-    ARRAY_FREE(&listed);
-    ARRAY_FREE(&foreign);
+    for (size_t i = 0; i < x.dropped_denies.n; i++) drop_deny(a, &x.dropped_denies.at[i], &x);
+    add_deletions(a, &x.removed, true);
+    add_deletions(a, &x.listed, false);
+    list_foreign(a, &x.foreign);
+    ARRAY_FREE(&x.removed);
+    ARRAY_FREE(&x.listed);
+    ARRAY_FREE(&x.foreign);
+    ARRAY_FREE(&x.dropped_denies);
+    ARRAY_FREE(&x.kept_allows);
 }
 
-static void remark_on_all(struct acl_comparer *a)
+static void read_sides(struct acl_comparer *a)
 {
     const struct compare_input *in = a->c->in;
-    const char *mirror, *unlisted = in->live->unlisted[DECLARED_ACL];
-    json_t *count;
-    json_object_foreach(a->skipped, mirror, count)
-        plan_remark(a->c->plan, REMARK_SKIPPED, NO_PLACE, "%lld ACL%s left to mirror %s",
-                    json_integer_value(count), json_integer_value(count) == 1 ? " is" : "s are",
-                    mirror);
-    if (unlisted != NULL &&
-        (json_object_size(a->wanted) + json_object_size(a->previous) > 0 || in->prunes))
-        plan_remark(a->c->plan, REMARK_UNKNOWN, NO_PLACE, "the ACLs are unknown: %s", unlisted);
+    for (size_t i = 0; i < in->live->acls.n; i++)
+        json_object_set_new_nocheck(a->live, key_of(a, &in->live->acls.at[i]), json_null());
+    for (size_t i = 0; i < in->live->copied_acls_n; i++)
+        table_put(a->copies, key_of(a, &in->live->copied_acls[i].acl),
+                  in->live->copied_acls[i].mirror);
+    for (size_t i = 0; i < in->previous->of[DECLARED_ACL].n; i++) {
+        const struct declaration *d = in->previous->of[DECLARED_ACL].at[i];
+        if (!is_absent(d)) add_to_set(a, a->previous, d, NO_PLACE);
+    }
+    for (size_t i = 0; i < in->files->of[DECLARED_ACL].n; i++) {
+        const struct declaration *d = in->files->of[DECLARED_ACL].at[i];
+        if (is_absent(d)) add_to_set(a, a->absent, d, d->place);
+    }
+    for (size_t i = 0; i < in->files->of[DECLARED_USER].n; i++)
+        table_put(a->principals,
+                  plan_printf(a->c->plan, "User:%s", in->files->of[DECLARED_USER].at[i]->name), "");
+    list_declared_names(a);
 }
 
 void compare_acls(struct comparer *c)
 {
     const struct declarations *files = c->in->files;
-    struct acl_comparer a = { .c = c,
-                              .wanted = json_object(),
-                              .previous = json_object(),
-                              .live = json_object(),
-                              .principals = json_object(),
-                              .skipped = json_object() };
-    for (size_t i = 0; i < c->in->live->acls.n; i++)
-        json_object_set_new_nocheck(a.live, key_of(&a, &c->in->live->acls.at[i]), json_null());
-    for (size_t i = 0; i < c->in->previous->of[DECLARED_ACL].n; i++)
-        add_previous(&a, c->in->previous->of[DECLARED_ACL].at[i]);
-    for (size_t i = 0; i < files->of[DECLARED_USER].n; i++)
-        table_put(a.principals,
-                  plan_printf(c->plan, "User:%s", files->of[DECLARED_USER].at[i]->name), "");
+    const char *unlisted = c->in->live->unlisted[DECLARED_ACL];
+    struct acl_comparer a = { .c = c };
+    json_t **tables[] = { &a.wanted, &a.absent,     &a.previous,       &a.live,
+                          &a.copies, &a.principals, &a.administrators, &a.inspectors };
+    for (size_t i = 0; i < sizeof tables / sizeof *tables; i++) *tables[i] = json_object();
+    read_sides(&a);
     for (size_t i = 0; i < files->of[DECLARED_ACL].n; i++) {
         const struct declaration *d = files->of[DECLARED_ACL].at[i];
-        for (size_t part = 0, parts_n = count_commands(d); part < parts_n; part++)
+        for (size_t part = 0, parts_n = count_commands(d); !is_absent(d) && part < parts_n; part++)
             if (!add_missing(&a, d, part, parts_n)) break;
     }
     remove_extras(&a);
-    remark_on_all(&a);
-    json_decref(a.wanted);
-    json_decref(a.previous);
-    json_decref(a.live);
-    json_decref(a.principals);
-    json_decref(a.skipped);
+    if (unlisted != NULL &&
+        (files->of[DECLARED_ACL].n + json_object_size(a.previous) > 0 || c->in->prunes))
+        plan_remark(c->plan, REMARK_UNKNOWN, NO_PLACE, "the ACLs are unknown: %s", unlisted);
+    for (size_t i = 0; i < sizeof tables / sizeof *tables; i++) json_decref(*tables[i]);
     ARRAY_FREE(&a.read);
+    ARRAY_FREE(&a.topics);
+    ARRAY_FREE(&a.groups);
     text_close(&a.key);
 }

@@ -14,6 +14,7 @@ struct comparer {
     bool admits_acls; /* a step makes the cluster accept ACLs */
     /* private */
     struct args *args;
+    json_t *withheld; /* from the address of a declaration to the reason */
 };
 
 void compare_cluster_settings(struct comparer *c);
@@ -40,9 +41,6 @@ const char *comparer_title(struct comparer *c, const struct declaration *d);
  * object cannot be compared. */
 bool comparer_find_live(struct comparer *c, const struct declaration *d,
                         const struct declaration **live);
-/* Returns true, after a remark, if the object would write to one that a mirror still decides. */
-bool comparer_awaits_mirror(struct comparer *c, const struct declaration *d,
-                            enum declaration_kind kind, const char *name);
 /* Whether the files declare it, and the cluster lacks it. False for a NULL name. */
 bool comparer_creates(const struct comparer *c, enum declaration_kind kind, const char *name);
 /* The same for a topic or a queue. */
@@ -65,6 +63,18 @@ static inline bool table_has(const json_t *table, const char *key)
 {
     return json_object_get(table, key) != NULL;
 }
+
+/* ---- compare_mirrors.c ---- */
+
+/* Withholds the object's steps if a mirror or another cluster writes it. comparer_find_live calls it. */
+void comparer_note_holder(struct comparer *c, const struct declaration *d, bool exists);
+/* The same if that holds for an object to which it would write. `name` may be NULL. */
+void comparer_await_target(struct comparer *c, const struct declaration *d,
+                           enum declaration_kind kind, const char *name);
+void comparer_withhold_with(struct comparer *c, const struct declaration *d,
+                            const struct declaration *parent);
+/* After all other parts. It turns the withheld steps into mismatches. */
+void compare_withhold_steps(struct comparer *c);
 
 /* ---- compare_settings.c ---- */
 

@@ -124,8 +124,8 @@ static void compare_group(struct comparer *c, const struct declaration *d, json_
 {
     const struct declaration *live;
     const char *target = tree_text(wanted, DEAD_LETTER_TOPIC);
-    if (!comparer_find_live(c, d, &live) || comparer_awaits_mirror(c, d, DECLARED_TOPIC, target))
-        return;
+    if (!comparer_find_live(c, d, &live)) return;
+    comparer_await_target(c, d, DECLARED_TOPIC, target);
     json_t *has = settings_of(c, live, NULL), *pending = json_copy(wanted);
     struct edits e = edits_begin(c, d, "group");
     /* With only --lag-limit, the command would take that name for the queue's group. */
@@ -187,9 +187,13 @@ static void reset_attributes(struct edits *e, const struct declaration *live)
     for (size_t i = 0; i < live->options.n; i++) {
         const struct declared_value *has = &live->options.at[i];
         const char *preset = live_queue_default(has->key);
-        if (declared_find(wanted, has->key) != NULL) continue;
-        struct draft *to = edits_removal(e, previous != NULL && declared_find(&previous->options,
-                                                                              has->key) != NULL);
+        const struct option *option = draft_find_option(&e->change, has->key);
+        bool was_declared = previous != NULL && declared_find(&previous->options, has->key) != NULL;
+        /* No file can declare a value that the command refuses, so an export leaves it out. */
+        bool is_expressible = option == NULL || args_check_value(option, has->text, &(int64_t){ 0 },
+                                                                 &(struct err){ 0 });
+        if (declared_find(wanted, has->key) != NULL || (!is_expressible && !was_declared)) continue;
+        struct draft *to = edits_removal(e, was_declared);
         if (strcmp(has->key, "dead-letters") == 0) {
             draft_option(to, "no-dead-letters", NULL);
             ARRAY_APPEND(&to->changes,
@@ -276,8 +280,8 @@ static void compare_queue(struct comparer *c, const struct declaration *d, bool 
     struct group_reading wanted = read_settings(c, d, NULL, false);
     const char *target = declared_text(&d->options, "dead-letters", NULL);
     const struct declaration *live;
-    if (wanted.is_valid && check_queue(c, d) && comparer_find_live(c, d, &live) &&
-        !comparer_awaits_mirror(c, d, DECLARED_QUEUE, target)) {
+    if (wanted.is_valid && check_queue(c, d) && comparer_find_live(c, d, &live)) {
+        comparer_await_target(c, d, DECLARED_QUEUE, target);
         if (live != NULL)
             configure_queue(c, d, wanted.settings.table, live);
         else

@@ -172,12 +172,16 @@ void edits_set(struct edits *e, const char *name, const char *wanted, const char
 
 struct draft *edits_removal(struct edits *e, bool was_declared)
 {
-    if (!e->c->in->prunes && !was_declared) return &e->extra;
+    if (!was_declared && (!e->c->in->prunes || e->object->is_dropped)) return &e->extra;
     return e->removes_later ? &e->removal : &e->change;
 }
 
 void edits_unset(struct edits *e, const char *name, const char *has, bool was_declared)
 {
+    /* A mirror also gives its copy the source's defaults, which no file declares. */
+    if (e->object->kind == DECLARED_TOPIC &&
+        live_cluster_mirror_of(e->c->in->live, DECLARED_TOPIC, e->object->name) != NULL)
+        return;
     struct draft *to = edits_removal(e, was_declared);
     draft_option(to, "unset", add_change(e, to, name, has, NULL));
 }
@@ -202,7 +206,8 @@ static struct plan_step *add_step(struct edits *e, struct draft *take_d, enum pl
 
 struct plan_step *edits_end(struct edits *e, enum plan_phase phase)
 {
-    if (e->extra.changes.n > 0) draft_to_extra(&e->extra, e->object->place, NULL);
+    if (e->extra.changes.n > 0 && !e->object->is_dropped)
+        draft_to_extra(&e->extra, e->object->place, NULL);
     draft_close(&e->extra);
     add_step(e, &e->removal, PHASE_REMOVE_SETTINGS);
     return add_step(e, &e->change, phase);

@@ -79,12 +79,7 @@ static void change(struct comparer *c, const struct declaration *d, const struct
 static bool is_comparable(const struct comparer *c, const char *queue)
 {
     enum live_state state = live_cluster_find(c->in->live, DECLARED_QUEUE, queue).state;
-    const char *target =
-        declared_text(&declarations_find(c->in->files, DECLARED_QUEUE, queue)->options,
-                      "dead-letters", queue);
-    return (state == LIVE_PRESENT || state == LIVE_ABSENT) &&
-           live_cluster_mirror_of(c->in->live, DECLARED_QUEUE, queue) == NULL &&
-           live_cluster_mirror_of(c->in->live, DECLARED_QUEUE, target) == NULL;
+    return state == LIVE_PRESENT || state == LIVE_ABSENT;
 }
 
 static void compare_subscription(struct comparer *c, const struct declaration *d)
@@ -93,9 +88,9 @@ static void compare_subscription(struct comparer *c, const struct declaration *d
         declarations_find_subscription(&c->in->live->set, d->name, d->topic);
     struct subscription_reading has = { 0 }, wanted = { .stored = &has.result };
     if (live == NULL || !read_declared(c, live, &has)) wanted.stored = NULL;
-    if (!read_declared(c, d, &wanted) || !is_comparable(c, d->name) ||
-        comparer_awaits_mirror(c, d, DECLARED_TOPIC, d->topic))
-        return;
+    if (!read_declared(c, d, &wanted) || !is_comparable(c, d->name)) return;
+    comparer_withhold_with(c, d, declarations_find(c->in->files, DECLARED_QUEUE, d->name));
+    comparer_await_target(c, d, DECLARED_TOPIC, d->topic);
     if (live != NULL) {
         change(c, d, live, subscription_differences(&has.result, &wanted.result));
         return;
@@ -116,8 +111,18 @@ static void remove_subscription(struct comparer *c, const struct declaration *qu
     struct draft line = subscription_draft(c, "unsubscribe", live);
     struct plan_change removal = { "subscription", live->topic, "none", .may_lose = true };
     bool is_accepted = plan_change_is_accepted(queue, &removal);
-    bool removes = c->in->prunes ||
-                   declarations_find_subscription(c->in->previous, live->name, live->topic) != NULL;
+    bool was_declared =
+        declarations_find_subscription(c->in->previous, live->name, live->topic) != NULL;
+    bool removes = c->in->prunes || was_declared;
+    if (was_declared && !is_accepted) {
+        plan_remark(
+            c->plan, REMARK_MISMATCH, queue->place,
+            "the files have dropped the subscription of queue %s to %s. Its removal can lose "
+            "messages, so add to the queue: accept: [subscription %s to none]",
+            live->name, live->topic, live->topic);
+        draft_close(&line);
+        return;
+    }
     ARRAY_APPEND(&line.changes, removal);
     if (removes && is_accepted)
         draft_to_step(&line, queue, PHASE_REMOVE_SETTINGS, STEP_REMOVES)->comment = NULL;

@@ -41,6 +41,23 @@ static struct plan_step *set_authorization(struct comparer *c, const struct decl
     return draft_to_step(&line, d, phase, STEP_CHANGES);
 }
 
+/* The nodes' own files may have any mode, so no plan falls back to those. */
+static void remark_on_lax_mode(struct comparer *c, const struct declaration *d, const char *has)
+{
+    const struct declaration *previous = comparer_previous(c, d);
+    bool was_declared =
+        previous != NULL && declared_find(&previous->settings, AUTHORIZATION) != NULL;
+    enum authorizer_mode mode = AUTHORIZER_ENFORCE;
+    if (!authorizer_mode_parse(slice_of_text(has), &mode) || mode == AUTHORIZER_ENFORCE ||
+        (d->is_dropped && !was_declared))
+        return;
+    plan_remark(c->plan, was_declared || c->in->prunes ? REMARK_MISMATCH : REMARK_EXTRA, d->place,
+                AUTHORIZATION
+                "=%s is in no file, and stays, so no ACL is enforced. Declare the mode "
+                "that you want",
+                has);
+}
+
 /* The mode changes last, so that the applications have their ACLs by then. A cluster that refuses ACLs
  * gets the mode audit first, which denies nothing. The mode is never pruned. */
 static void compare_authorization(struct comparer *c, const struct declaration *d,
@@ -50,7 +67,10 @@ static void compare_authorization(struct comparer *c, const struct declaration *
     const char *has =
         live != NULL ? declared_text(&live->settings, AUTHORIZATION, "default") : "default";
     enum authorizer_mode wanted = AUTHORIZER_OFF;
-    if (written == NULL) return;
+    if (written == NULL) {
+        remark_on_lax_mode(c, d, has);
+        return;
+    }
     if (!authorizer_mode_parse(slice_of_text(written->text), &wanted)) {
         plan_remark(c->plan, REMARK_ERROR, written->place,
                     AUTHORIZATION " is off, audit or enforce, and not '%s'", written->text);
@@ -148,7 +168,7 @@ static void create(struct comparer *c, const struct declaration *d, const json_t
 {
     const char *target = tree_text(settings, STAGING_DELIVER_TO);
     const char *checks = tree_text(settings, STAGING_CHECK_TOPIC);
-    if (comparer_awaits_mirror(c, d, DECLARED_TOPIC, target)) return;
+    comparer_await_target(c, d, DECLARED_TOPIC, target);
     bool needs_queue =
         comparer_creates(c, DECLARED_QUEUE, target) || comparer_creates(c, DECLARED_QUEUE, checks);
     struct draft line = creation_of(c, d);

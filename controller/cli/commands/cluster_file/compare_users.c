@@ -17,6 +17,12 @@ static const char *secret_of(struct comparer *c, const struct declaration *d)
                        variable != NULL ? "$" : "the file ", variable != NULL ? variable : file);
 }
 
+static bool is_callers_name(const struct comparer *c, const char *user)
+{
+    struct slice caller = slice_of_text(c->in->live->caller);
+    return slice_take_prefix(&caller, "User:") && slice_equal_text(caller, user);
+}
+
 static void compare_user(struct comparer *c, const struct declaration *d)
 {
     const struct declaration *live;
@@ -28,13 +34,12 @@ static void compare_user(struct comparer *c, const struct declaration *d)
     }
     if (!comparer_find_live(c, d, &live)) return;
     const char *secret = secret_of(c, d);
-    if (live != NULL && (secret == NULL || !c->in->sets_passwords)) {
+    bool is_copy = live != NULL && declared_find(&live->options, "mirror") != NULL;
+    if (live != NULL && (secret == NULL || !c->in->sets_passwords || is_copy)) {
         c->plan->leaves_passwords = true;
         return;
     }
-    struct slice caller = slice_of_text(c->in->live->caller);
-    bool is_caller =
-        live != NULL && slice_take_prefix(&caller, "User:") && slice_equal_text(caller, d->name);
+    bool is_caller = live != NULL && is_callers_name(c, d->name);
     struct draft line = comparer_draft(c, "user", live != NULL ? "password" : "create", d->name);
     draft_declared_options(&line, d);
     draft_to_step(&line, d, is_caller ? PHASE_OWN_PASSWORD : PHASE_USERS,
@@ -42,8 +47,32 @@ static void compare_user(struct comparer *c, const struct declaration *d)
         ->comment = secret != NULL ? secret : "it needs password-env or password-file";
 }
 
+/* A user without a secret was only named by the previous files, and not created. */
+static void drop_user(struct comparer *c, const struct declaration *previous)
+{
+    const struct declaration *live;
+    if (declarations_find(c->in->files, DECLARED_USER, previous->name) != NULL ||
+        secret_of(c, previous) == NULL ||
+        live_cluster_find(c->in->live, DECLARED_USER, previous->name).state == LIVE_ABSENT ||
+        !comparer_find_live(c, previous, &live))
+        return;
+    struct draft line = comparer_draft(c, "user", "delete", previous->name);
+    if (!c->in->deletes_users) {
+        draft_to_extra(&line, previous->place, "--delete-users");
+    } else if (is_callers_name(c, previous->name)) {
+        plan_remark(c->plan, REMARK_MISMATCH, previous->place,
+                    "the files have dropped user %s, which stays because you are logged in as it",
+                    previous->name);
+        draft_close(&line);
+    } else {
+        draft_to_step(&line, previous, PHASE_REMOVE_ALLOWS, STEP_REMOVES)->is_accepted = true;
+    }
+}
+
 void compare_users(struct comparer *c)
 {
+    for (size_t i = 0; i < c->in->previous->of[DECLARED_USER].n; i++)
+        drop_user(c, c->in->previous->of[DECLARED_USER].at[i]);
     for (size_t i = 0; i < c->in->files->of[DECLARED_USER].n; i++)
         compare_user(c, c->in->files->of[DECLARED_USER].at[i]);
 }
@@ -124,6 +153,16 @@ static void set_quota(struct comparer *c, const struct declaration *d, const jso
     draft_close(&line);
 }
 
+/* No request tells which quotas are copies, and the controllers refuse to delete one. */
+static const char *mirror_with_quotas(const struct live_cluster *live)
+{
+    for (uint32_t i = 0; i < live->mirrors.n; i++)
+        if (live_mirror_copies(&live->mirrors.at[i], DECLARED_QUOTA) &&
+            live->mirrors.at[i].quotas > 0)
+            return (const char *)live->mirrors.at[i].name.at;
+    return NULL;
+}
+
 /* `wanted` and `previous` may be NULL. */
 static void remove_quota(struct comparer *c, const struct declaration *live, const json_t *wanted,
                          const json_t *previous)
@@ -140,7 +179,12 @@ static void remove_quota(struct comparer *c, const struct declaration *live, con
         draft_argument(to, limit->key);
         ARRAY_APPEND(&to->changes, (struct plan_change){ limit->key, limit->text, .to = "none" });
     }
-    if (removal.changes.n > 0)
+    const char *mirror = mirror_with_quotas(c->in->live);
+    if (removal.changes.n > 0 && mirror != NULL)
+        plan_remark(c->plan, REMARK_MISMATCH, NO_PLACE,
+                    "%s  # left to mirror %s; if its source lacks this quota, run the command here",
+                    draft_write(&removal, &c->plan->arena, true).text, mirror);
+    else if (removal.changes.n > 0)
         draft_to_step(&removal, NULL, PHASE_REMOVE_SETTINGS, STEP_REMOVES)->is_accepted = true;
     if (extra.changes.n > 0) draft_to_extra(&extra, NO_PLACE, NULL);
     draft_close(&removal);
@@ -150,7 +194,6 @@ static void remove_quota(struct comparer *c, const struct declaration *live, con
 void compare_quotas(struct comparer *c)
 {
     const struct declarations *files = c->in->files, *live = &c->in->live->set;
-    const char *mirror = live_cluster_mirror_of(c->in->live, DECLARED_QUOTA, "");
     const char *unlisted = c->in->live->unlisted[DECLARED_QUOTA];
     json_t *wanted = json_object(), *has = json_object(), *previous = json_object();
     ARRAY_OF(const char *) live_clients = { 0 };
@@ -161,18 +204,16 @@ void compare_quotas(struct comparer *c)
     for (size_t i = 0; i < files->of[DECLARED_QUOTA].n; i++) {
         const struct declaration *d = files->of[DECLARED_QUOTA].at[i];
         const char *clients = add_quota(c, d, d->place, wanted);
-        if (clients != NULL && mirror == NULL && unlisted == NULL)
+        if (clients != NULL && unlisted == NULL)
             set_quota(c, d, json_object_get(wanted, clients), json_object_get(has, clients));
     }
-    for (size_t i = 0; mirror == NULL && i < live_clients.n; i++)
+    for (size_t i = 0; i < live_clients.n; i++)
         if (live_clients.at[i] != NULL)
             remove_quota(c, live->of[DECLARED_QUOTA].at[i],
                          json_object_get(wanted, live_clients.at[i]),
                          json_object_get(previous, live_clients.at[i]));
     bool has_quotas = json_object_size(wanted) + json_object_size(previous) > 0;
-    if (mirror != NULL && has_quotas)
-        plan_remark(c->plan, REMARK_SKIPPED, NO_PLACE, "the quotas are left to mirror %s", mirror);
-    else if (unlisted != NULL && (has_quotas || (c->in->prunes && files->of[DECLARED_USER].n > 0)))
+    if (unlisted != NULL && (has_quotas || (c->in->prunes && files->of[DECLARED_USER].n > 0)))
         plan_remark(c->plan, REMARK_UNKNOWN, NO_PLACE, "the quotas are unknown: %s", unlisted);
     ARRAY_FREE(&live_clients);
     json_decref(wanted);

@@ -122,6 +122,17 @@ void declarations_append(struct declarations *set, declared_values *values,
     ARRAY_APPEND(values, value);
 }
 
+void declarations_add_dropped(struct declarations *files, const struct declarations *previous)
+{
+    static const enum declaration_kind kinds[] = { DECLARED_CLUSTER, DECLARED_GROUP };
+    for (size_t k = 0; k < sizeof kinds / sizeof *kinds; k++)
+        for (size_t i = 0; i < previous->of[kinds[k]].n; i++) {
+            const struct declaration *d = previous->of[kinds[k]].at[i];
+            if (find_by_key(files, d->kind, d->name) == NULL)
+                declarations_add(files, d->kind, d->name, d->place)->is_dropped = true;
+        }
+}
+
 struct declaration *declarations_find(const struct declarations *set, enum declaration_kind kind,
                                       const char *name)
 {

@@ -43,11 +43,12 @@ struct declaration {
     struct file_place place;
     /* The long options of the object's commands, without dashes. A repeatable option has one entry
      * for each value. A flag has the text "true", or no entry. The file's own keys are here too:
-     * `file` of a schema, and `password-env` or `password-file` of a user. */
+     * `file` of a schema, `password-env` or `password-file` of a user, and `absent` of an ACL. */
     declared_values options;
     /* The NAME=VALUE pairs: the entries of `config`, or the limits of a quota. A key occurs once. */
     declared_values settings;
     declared_values accepted; /* the list `accept` */
+    bool is_dropped;          /* it is empty, and only the previous files have the object */
     /* private */
     UT_hash_handle hh;
 };
@@ -74,6 +75,10 @@ struct declaration *declarations_add_subscription(struct declarations *set, cons
 /* `values` is a list of the set or of one of its declarations. */
 void declarations_append(struct declarations *set, declared_values *values,
                          struct declared_value value);
+
+/* Gives `files` an empty declaration for the cluster and for each group that only `previous` has. Those
+ * consist of nothing but settings, so dropping one drops its settings. */
+void declarations_add_dropped(struct declarations *files, const struct declarations *previous);
 
 /* In constant time. NULL if there is none. */
 struct declaration *declarations_find(const struct declarations *set, enum declaration_kind kind,

@@ -8,9 +8,14 @@
 /* A command line takes only so many options, and a longer entry would be hard to review. */
 enum { NAMES_PER_ENTRY_MAX = 20 };
 
+/* The file owns its patterns, so it must have every ACL that --prune would otherwise delete. */
 static bool is_selected(const struct mirror_selection *s, const struct acl_binding *acl)
 {
-    if (acl->resource_type == ACL_RESOURCE_CLUSTER) return s->topics.n == 0;
+    bool is_cluster = acl->resource_type == ACL_RESOURCE_CLUSTER;
+    if (s->excludes.n == 0 &&
+        mirror_patterns_match(&s->topics, is_cluster ? slice_of_text("") : acl->resource_name))
+        return true;
+    if (is_cluster) return s->topics.n == 0;
     return acl->resource_type == ACL_RESOURCE_GROUP ? mirror_selects_group(s, acl->resource_name)
                                                     : mirror_selects_topic(s, acl->resource_name);
 }
@@ -20,7 +25,7 @@ static bool is_text(struct slice s)
     return utf8_valid_bytes(s) == s.n && !slice_contains(s, '\0');
 }
 
-static bool can_be_added(const struct acl_binding *acl, struct err *why)
+bool export_can_declare_acl(const struct acl_binding *acl, struct err *why)
 {
     if (acl_binding_check(acl, why) != STATUS_OK) return false;
     if (acl->permission == ACL_PERMISSION_DENY && dead_rule_deny(acl, why)) return false;
@@ -30,8 +35,9 @@ static bool can_be_added(const struct acl_binding *acl, struct err *why)
         (acl->pattern_type != ACL_PATTERN_LITERAL ||
          !slice_equal_text(acl->resource_name, ACL_CLUSTER_NAME)))
         return false;
-    return (acl_operations_of(acl->resource_type) & 1U << acl->operation) != 0 &&
-           is_text(acl->principal) && is_text(acl->resource_name);
+    uint32_t operations = acl_operations_of(acl->resource_type) | 1U << ACL_OP_ALL;
+    return (operations & 1U << acl->operation) != 0 && is_text(acl->principal) &&
+           is_text(acl->resource_name);
 }
 
 /* By everything that one entry has only once. */
@@ -79,7 +85,7 @@ static void keep_addable(struct live_cluster *live, const struct mirror_selectio
         char text[ACL_BINDING_TEXT_SIZE];
         struct err why;
         if (!is_selected(selection, acl)) continue;
-        if (can_be_added(acl, &why)) {
+        if (export_can_declare_acl(acl, &why)) {
             live->acls.at[n++] = *acl;
             continue;
         }

@@ -7,5 +7,7 @@
 /* A list of entries that expand to exactly the ACLs on the selected resources. It sorts live->acls,
  * and adds a remark for each ACL that `acl add` cannot create. */
 json_t *export_acls(struct live_cluster *live, const struct mirror_selection *selection);
+/* If not, an export leaves the ACL out, and --prune keeps it. */
+bool export_can_declare_acl(const struct acl_binding *acl, struct err *why);
 
 #endif

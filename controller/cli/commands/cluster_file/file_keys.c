@@ -18,6 +18,11 @@ static const struct option user_keys[] = {
     { 0 },
 };
 
+static const struct option acl_keys[] = {
+    { .name = "absent", .kind = OPTION_FLAG },
+    { 0 },
+};
+
 /* If two commands have an option of one name, the first one's counts. */
 static const struct {
     const char *group, *commands[2];
@@ -29,7 +34,7 @@ static const struct {
     [DECLARED_GROUP] = { "group", { "config" } },
     [DECLARED_SCHEMA] = { "schema", { "config", "register" }, schema_keys },
     [DECLARED_USER] = { "user", { "create" }, user_keys },
-    [DECLARED_ACL] = { "acl", { "add" } },
+    [DECLARED_ACL] = { "acl", { "add" }, acl_keys },
     [DECLARED_QUOTA] = { "quota", { "set" } },
 };
 

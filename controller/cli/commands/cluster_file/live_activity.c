@@ -1,10 +1,12 @@
-/* Reads what runs in a cluster: moves of replicas, a restore and mirrors. */
+/* Reads what runs in a cluster: moves of replicas, a restore, mirrors and fences. */
+#include "common/base/assert.h"
 #include "common/base/order.h"
-#include "common/security/mirror_access.h"
+#include "common/security/subject_topic.h"
 #include "controller/cli/client/admin.h"
 #include "controller/cli/commands/cluster_file/live_reading.h"
 #include "proto/gen/api.h"
 #include "proto/gen/list_partition_reassignments.h"
+#include "proto/mirror_fence.h"
 #include "proto/mirror_selection.h"
 #include "proto/status_code.h"
 
@@ -51,6 +53,60 @@ static void put_replication(struct live_reading *r, struct declaration *d, const
         live_put(r, &d->options, "replication", arena_printf(r->arena, "%u", (unsigned)replicas));
 }
 
+/* ---- fences ---- */
+
+static bool has_topic(const struct live_cluster *live, enum declaration_kind kind, const char *name)
+{
+    return kind != DECLARED_SCHEMA &&
+           (declarations_find(&live->set, DECLARED_TOPIC, name) != NULL ||
+            declarations_find(&live->set, DECLARED_QUEUE, name) != NULL);
+}
+
+static int compare_fences(const void *a, const void *b)
+{
+    return slice_compare(((const struct live_fence *)a)->topic,
+                         ((const struct live_fence *)b)->topic);
+}
+
+static void take_fences(struct live_reading *r, const struct cluster_status_response *status)
+{
+    struct live_fence_array *topics = &r->live->fenced_topics, *all = &r->live->fenced_selections;
+    json_t *seen = json_object();
+    size_t n = 0;
+    for (uint32_t i = 0; i < status->partitions.n; i++) n += status->partitions.at[i].fence.n > 0;
+    topics->at = arena_array(r->arena, n + 1, sizeof *topics->at);
+    all->at = arena_array(r->arena, n + 1, sizeof *all->at);
+    ASSERT(topics->at != NULL && all->at != NULL);
+    for (uint32_t i = 0; i < status->partitions.n; i++) {
+        struct slice value = status->partitions.at[i].fence;
+        if (value.n == 0) continue;
+        struct live_fence fence = { arena_text(r->arena, mirror_fence_owner(value)),
+                                    .topic = status->partitions.at[i].topic };
+        topics->at[topics->n++] = fence;
+        if (json_object_getn(seen, (const char *)value.at, value.n) != NULL) continue;
+        live_note(seen, value, "");
+        if (mirror_fence_selection(value, r->arena, &fence.selection)) all->at[all->n++] = fence;
+    }
+    qsort(topics->at, topics->n, sizeof *topics->at, compare_fences);
+    json_decref(seen);
+}
+
+const char *live_cluster_fence_of(const struct live_cluster *live, enum declaration_kind kind,
+                                  const char *name)
+{
+    const struct live_fence_array *topics = &live->fenced_topics, *all = &live->fenced_selections;
+    if (topics->n == 0 || (kind != DECLARED_TOPIC && kind != DECLARED_QUEUE &&
+                           kind != DECLARED_SUBSCRIPTION && kind != DECLARED_SCHEMA))
+        return NULL;
+    struct live_fence key = { .topic = slice_of_text(name) };
+    if (kind == DECLARED_SCHEMA) key.topic = subject_topic(key.topic);
+    const struct live_fence *own = bsearch(&key, topics->at, topics->n, sizeof key, compare_fences);
+    if (own != NULL) return own->owner;
+    for (size_t i = 0; !has_topic(live, kind, name) && i < all->n; i++)
+        if (mirror_fence_covers(&all->at[i].selection, key.topic)) return all->at[i].owner;
+    return NULL;
+}
+
 /* ---- operations, a restore and mirrors ---- */
 
 static int read_status(struct live_reading *r, json_t *targets)
@@ -59,8 +115,10 @@ static int read_status(struct live_reading *r, json_t *targets)
     struct cluster_status_response status;
     struct err err = { { 0 } };
     if (controllers == NULL) return CLI_USAGE;
-    enum status s = admin_cluster_status(controllers, &(struct string_array){ 0 },
-                                         r->cli->timeout_ms, r->arena, &status, &err);
+    /* The fence of any topic may cover a name of the files. */
+    struct string_array topics = { .is_null = r->files != NULL };
+    enum status s =
+        admin_cluster_status(controllers, &topics, r->cli->timeout_ms, r->arena, &status, &err);
     if (s != STATUS_OK) return cli_fail_unanswered(r->cli, s, &err);
     if (status_of_code(status.error_code) == STATUS_DENIED) {
         r->live->unknown_activity = NEEDS_DESCRIBE;
@@ -69,6 +127,7 @@ static int read_status(struct live_reading *r, json_t *targets)
     if (status.error_code != 0)
         return cli_fail_with(r->cli, failure_of_code(status.error_code),
                              "cannot get the cluster status", status.error_message);
+    take_fences(r, &status);
     if (status.restore.n > 0) r->live->restore = arena_text(r->arena, status.restore);
     for (uint32_t i = 0; i < status.operations.n; i++) {
         const struct cluster_status_operation *o = &status.operations.at[i];
@@ -126,54 +185,55 @@ static int compare_to_topic(const void *name, const void *topic)
                          ((const struct describe_mirrors_topic *)topic)->name);
 }
 
-static bool decides_topic(const struct describe_mirrors_mirror *m, struct slice name)
+bool live_mirror_copies(const struct describe_mirrors_mirror *m, enum declaration_kind kind)
+{
+    if (m->phase >= MIRROR_PHASE_ENDING) return false;
+    if (kind == DECLARED_SCHEMA) return m->registry_url.n > 0;
+    if (kind == DECLARED_QUOTA) return !m->skips_quotas;
+    if (kind == DECLARED_ACL) return !m->skips_acls;
+    /* Passwords are copied only between Flotillas, and only over TLS. */
+    if (kind == DECLARED_USER)
+        return !m->skips_acls && m->is_standby && m->may_have_flotilla_source && m->uses_tls;
+    return kind != DECLARED_CLUSTER;
+}
+
+/* A mirror never takes over a topic that this cluster has of its own. */
+static bool decides_topic(const struct describe_mirrors_mirror *m, struct slice name, bool exists)
 {
     const struct describe_mirrors_topic *copy =
         m->topics.n > 0 ? bsearch(&name, m->topics.at, m->topics.n, sizeof *copy, compare_to_topic)
                         : NULL;
     if (copy != NULL && !uuid_is_zero(copy->topic_id)) return copy->phase != MIRROR_PHASE_ENDED;
-    return m->phase < MIRROR_PHASE_ENDING && mirror_selects_topic(&m->selection, name);
+    return !exists && live_mirror_copies(m, DECLARED_TOPIC) &&
+           mirror_selects_topic(&m->selection, name);
 }
 
-static bool decides(const struct describe_mirrors_mirror *m, enum declaration_kind kind,
-                    struct slice name)
+static bool decides(const struct live_cluster *live, const struct describe_mirrors_mirror *m,
+                    enum declaration_kind kind, const char *name)
 {
-    bool is_copying = m->phase < MIRROR_PHASE_ENDING;
+    struct slice text = slice_of_text(name);
     switch (kind) {
     case DECLARED_TOPIC:
     case DECLARED_QUEUE:
-    case DECLARED_SUBSCRIPTION: return decides_topic(m, name);
-    case DECLARED_GROUP: return is_copying && mirror_selects_group(&m->selection, name);
-    case DECLARED_SCHEMA: return is_copying && m->registry_url.n > 0;
-    case DECLARED_QUOTA: return is_copying && !m->skips_quotas;
-    case DECLARED_ACL: return is_copying && !m->skips_acls;
-    case DECLARED_USER: /* Passwords are copied only between Flotillas, and only over TLS. */
-        return is_copying && !m->skips_acls && m->is_standby && m->may_have_flotilla_source &&
-               m->uses_tls && !mirror_patterns_match(&m->selection.user_excludes, name);
-    case DECLARED_CLUSTER:
-    case DECLARED_KINDS_N: break;
+    case DECLARED_SUBSCRIPTION: return decides_topic(m, text, has_topic(live, kind, name));
+    case DECLARED_SCHEMA: /* Copied records carry the source's ids, which a registration lacks. */
+        return live_mirror_copies(m, kind) || decides_topic(m, subject_topic(text), false);
+    case DECLARED_USER: {
+        const struct declaration *user = declarations_find(&live->set, kind, name);
+        if (user != NULL)
+            return slice_equal_text(m->name, declared_text(&user->options, "mirror", ""));
+        return live_mirror_copies(m, kind) &&
+               !mirror_patterns_match(&m->selection.user_excludes, text);
     }
-    return false;
+    default: return false;
+    }
 }
 
 const char *live_cluster_mirror_of(const struct live_cluster *live, enum declaration_kind kind,
                                    const char *name)
 {
     for (uint32_t i = 0; i < live->mirrors.n; i++)
-        if (decides(&live->mirrors.at[i], kind, slice_of_text(name)))
+        if (decides(live, &live->mirrors.at[i], kind, name))
             return (const char *)live->mirrors.at[i].name.at;
-    return NULL;
-}
-
-const char *live_cluster_mirror_of_acl(const struct live_cluster *live,
-                                       const struct acl_binding *acl)
-{
-    for (uint32_t i = 0; i < live->mirrors.n; i++) {
-        const struct describe_mirrors_mirror *m = &live->mirrors.at[i];
-        if (decides(m, DECLARED_ACL, SLICE_NULL) &&
-            mirror_selects_acl(&m->selection, (int8_t)acl->resource_type, (int8_t)acl->pattern_type,
-                               acl->resource_name))
-            return (const char *)live->mirrors.at[i].name.at;
-    }
     return NULL;
 }

@@ -10,7 +10,7 @@
  *   subscription  the options of `queue subscribe` that are set
  *   group     settings: its own ones, as they are stored
  *   schema    compatibility, normalize, mode and alias, if the subject sets them itself
- *   user      nothing
+ *   user      mirror, if it is that mirror's copy; only for a plan
  *   quota     the options that choose the clients; settings: the limits, as plain numbers
  *
  * `replication` is what the topic has once the running moves and operations have ended.
@@ -46,6 +46,23 @@ struct live_object {
     const char *reason; /* only with the last two states: a clause, as in "it is an SQS queue" */
 };
 
+struct live_copied_acl {
+    struct acl_binding acl;
+    const char *mirror;
+};
+
+/* What a planned switch has handed to another cluster (proto/mirror_fence.h). */
+struct live_fence {
+    const char *owner; /* that cluster's id */
+    struct slice topic;
+    struct mirror_selection selection; /* the further names; it may have no topics */
+};
+
+struct live_fence_array {
+    struct live_fence *at;
+    size_t n;
+};
+
 struct live_cluster {
     /* Internal topics and the parts of queues are not declared. A topic that an operator has made a
      * queue is declared as both. A plan gets all users and quotas. */
@@ -61,11 +78,18 @@ struct live_cluster {
     int32_t default_replication;
 
     /* The rest is read only for a plan. */
-    const char *caller;  /* as in "User:ci"; NULL if only the server can tell, as for a token */
-    const char *restore; /* what a running restore is doing, or NULL */
+    const char *caller; /* as in "User:ci"; NULL if only the server can tell, as for a token */
+    /* With a certificate, `caller` has its common name. `tls.principal` may choose this instead. */
+    const char *caller_subject;
+    bool is_caller_exempt; /* from Denies; looked up only if the files have one */
+    const char *restore;   /* what a running restore is doing, or NULL */
     /* Why it is unknown whether a mirror or a restore runs, or NULL. */
     const char *unknown_activity;
     struct describe_mirrors_mirror_array mirrors; /* a NUL follows each name */
+    struct live_copied_acl *copied_acls; /* that a mirror would restore if they were deleted here */
+    size_t copied_acls_n;
+    struct live_fence_array fenced_topics;     /* ordered by topic */
+    struct live_fence_array fenced_selections; /* one for each distinct selection */
 
     /* These map names to the reasons of live_cluster_find. */
     json_t *unknown[DECLARED_KINDS_N], *conflicts[DECLARED_KINDS_N];
@@ -87,11 +111,14 @@ live_cluster_remark(struct live_cluster *live, enum declaration_kind kind, const
 /* The value that a new queue has for this option, or NULL if it has none. */
 const char *live_queue_default(const char *option);
 
-/* The mirror that still decides this object, whether or not it exists here, or NULL. The name is
- * ignored for the cluster and for quotas. */
+/* Whether the mirror still follows its source's objects of this kind. */
+bool live_mirror_copies(const struct describe_mirrors_mirror *m, enum declaration_kind kind);
+/* The mirror that writes this topic, queue, subject or user, or whose copy a new one would block.
+ * Otherwise NULL, as for all other kinds: a mirror tolerates local changes of those. */
 const char *live_cluster_mirror_of(const struct live_cluster *live, enum declaration_kind kind,
                                    const char *name);
-const char *live_cluster_mirror_of_acl(const struct live_cluster *live,
-                                       const struct acl_binding *acl);
+/* The id of the cluster that has taken over this topic, queue or subject, or NULL. */
+const char *live_cluster_fence_of(const struct live_cluster *live, enum declaration_kind kind,
+                                  const char *name);
 
 #endif

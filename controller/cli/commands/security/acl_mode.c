@@ -63,6 +63,11 @@ bool acl_mode_is_locked_out(struct cli *cli, struct slice principal)
     return find_caveat(cli, principal).is_locked_out;
 }
 
+bool acl_mode_is_exempt(struct cli *cli, struct slice principal)
+{
+    return find_caveat(cli, principal).allows;
+}
+
 void acl_mode_explain(struct cli *cli, struct slice principal, json_t *rows)
 {
     struct caveat caveat = find_caveat(cli, principal);

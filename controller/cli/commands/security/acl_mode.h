@@ -9,5 +9,7 @@
 void acl_mode_explain(struct cli *cli, struct slice principal, json_t *rows);
 /* Whether a broker has the principal in `deny_principals`. */
 bool acl_mode_is_locked_out(struct cli *cli, struct slice principal);
+/* Whether no Deny binds the principal, because it is a super user or the ACLs are not enforced. */
+bool acl_mode_is_exempt(struct cli *cli, struct slice principal);
 
 #endif

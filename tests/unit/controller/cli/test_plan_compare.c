@@ -12,7 +12,9 @@ struct plan_case {
     const char *schema_checks, *latest_schemas; /* JSON */
     const char *caller, *restore;
     struct describe_mirrors_mirror *mirror;
-    bool prunes, sets_passwords, has_authorizer;
+    const char *copied_user; /* by that mirror */
+    size_t copied_acls_n;    /* the first ones */
+    bool prunes, sets_passwords, has_authorizer, deletes_users, is_caller_exempt;
 };
 
 #define PLAN_ACL(permission_, principal_, operation_, type, pattern, name)                         \
@@ -44,6 +46,15 @@ static char *plan_of_case(struct plan_case x)
     declare_text(x.files, &files);
     declare_text(x.previous, &previous);
     declare_text(x.live, &live.set);
+    declarations_add_dropped(&files, &previous);
+    struct live_copied_acl copies[2];
+    for (live.copied_acls = copies; live.copied_acls_n < x.copied_acls_n; live.copied_acls_n++)
+        copies[live.copied_acls_n] = (struct live_copied_acl){ x.acls[live.copied_acls_n], "east" };
+    if (x.copied_user != NULL)
+        declarations_append(&live.set,
+                            &declarations_find(&live.set, DECLARED_USER, x.copied_user)->options,
+                            (struct declared_value){ "mirror", .text = "east" });
+    live.is_caller_exempt = x.is_caller_exempt;
     for (const struct acl_binding *acl = x.acls; acl != NULL && acl->resource_type != 0; acl++)
         ARRAY_APPEND(&live.acls, *acl);
     if (x.latest_schemas != NULL)
@@ -55,7 +66,8 @@ static char *plan_of_case(struct plan_case x)
     live.mirrors = (struct describe_mirrors_mirror_array){ .at = x.mirror, .n = x.mirror != NULL };
     json_t *checks = json_loads(x.schema_checks != NULL ? x.schema_checks : "{}", 0, NULL);
     compare_cluster(&(struct compare_input){ command_groups, &files, &previous, &live, checks,
-                                             x.prunes, x.sets_passwords },
+                                             x.prunes, x.sets_passwords,
+                                             .deletes_users = x.deletes_users },
                     &plan);
     for (size_t i = 0; i < plan.remarks[REMARK_ERROR].n; i++)
         text_add(&text, "%u: %s\n", plan.remarks[REMARK_ERROR].at[i].place.line,
@@ -111,6 +123,7 @@ TEST(steps_follow_the_order_that_never_grants_more_and_never_loses_records)
                 .files =
                     "acls:\n- {principal: ann, producer: true, topic: [t]}\n"
                     "- {principal: eve, operation: [read], topic: [t], deny: true}\n"
+                    "- {principal: al, operation: [read], topic: [t], deny: true, absent: true}\n"
                     "quotas: [{for-user: ann, producer_byte_rate: 1MiB}]\n"
                     "users: {ann: {password-env: ANN}}\n"
                     "cluster: {config: {log.retention.ms: 1d}}\n"
@@ -322,22 +335,25 @@ TEST(prune_keeps_what_dead_letters_has_set_on_its_topic)
 
 TEST(prune_deletes_only_acls_whose_resource_lies_wholly_within_owns)
 {
-    EXPECT_PLAN("- acl delete User:a --topic shop.in --prefixed --operation read\n"
-                "- acl delete User:a --topic shop.x --operation read --operation write\n"
-                "- acl delete User:a --group jobs --operation read\n"
-                "? 'Allow User:ci Write on Topic literal:shop.x from *' is in no file, and stays "
-                "because it names you\n",
-                .files = "owns: [shop.*, jobs]", .prunes = true, .caller = "User:ci",
-                .acls =
-                    PLAN_ACLS(PLAN_ACL(ALLOW, "User:a", WRITE, TOPIC, LITERAL, "shop.x"),
-                              PLAN_ACL(ALLOW, "User:a", READ, TOPIC, LITERAL, "shop.x"),
-                              PLAN_ACL(ALLOW, "User:a", READ, TOPIC, PREFIXED, "shop.in"),
-                              PLAN_ACL(ALLOW, "User:a", READ, GROUP, LITERAL, "jobs"),
-                              PLAN_ACL(ALLOW, "User:b", READ, GROUP, PREFIXED, "jobs"),
-                              PLAN_ACL(ALLOW, "User:b", READ, TOPIC, PREFIXED, "shop"),
-                              PLAN_ACL(ALLOW, "User:b", READ, TOPIC, LITERAL, "*"),
-                              PLAN_ACL(ALLOW, "User:b", ALTER, CLUSTER, LITERAL, "kafka-cluster"),
-                              PLAN_ACL(ALLOW, "User:ci", WRITE, TOPIC, LITERAL, "shop.x")));
+    EXPECT_PLAN(
+        "- acl delete User:a --topic shop.in --prefixed --operation read\n"
+        "- acl delete User:a --topic shop.x --operation read --operation write\n"
+        "- acl delete User:a --group jobs --operation read\n"
+        "? 'Allow User:ci Write on Topic literal:shop.x from *' is in no file, and stays "
+        "because it names you\n"
+        "? User:b keeps Allows that are in no file, on resources that the files do not own: "
+        "Allow User:b Read on Topic literal:* from *; Allow User:b Read on Topic "
+        "prefixed:shop from *; Allow User:b Read on Group prefixed:jobs from *\n",
+        .files = "owns: [shop.*, jobs]", .prunes = true, .caller = "User:ci",
+        .acls = PLAN_ACLS(PLAN_ACL(ALLOW, "User:a", WRITE, TOPIC, LITERAL, "shop.x"),
+                          PLAN_ACL(ALLOW, "User:a", READ, TOPIC, LITERAL, "shop.x"),
+                          PLAN_ACL(ALLOW, "User:a", READ, TOPIC, PREFIXED, "shop.in"),
+                          PLAN_ACL(ALLOW, "User:a", READ, GROUP, LITERAL, "jobs"),
+                          PLAN_ACL(ALLOW, "User:b", READ, GROUP, PREFIXED, "jobs"),
+                          PLAN_ACL(ALLOW, "User:b", READ, TOPIC, PREFIXED, "shop"),
+                          PLAN_ACL(ALLOW, "User:b", READ, TOPIC, LITERAL, "*"),
+                          PLAN_ACL(ALLOW, "User:b", ALTER, CLUSTER, LITERAL, "kafka-cluster"),
+                          PLAN_ACL(ALLOW, "User:ci", WRITE, TOPIC, LITERAL, "shop.x")));
 }
 
 TEST(an_acl_on_another_teams_topic_does_not_make_the_files_own_that_topic)
@@ -366,6 +382,100 @@ TEST(a_caller_of_unknown_name_prunes_no_right_to_alter_the_cluster)
         "stays because it may name you, and only the server can tell\n",
         .files = "owns: ['*']", .prunes = true,
         .acls = PLAN_ACLS(PLAN_ACL(ALLOW, "User:ci", ALTER, CLUSTER, LITERAL, "kafka-cluster")));
+}
+
+TEST(an_allow_that_reaches_a_declared_topic_is_listed_after_its_principal_has_left)
+{
+    EXPECT_PLAN(
+        "? User:vendor keeps Allows that are in no file, on resources that the files do not "
+        "own: Allow User:vendor Read on Topic prefixed:pay. from *\n",
+        .files = "topics: {pay.ledger: {}}", .live = LIVE_TOPIC("pay.ledger", ""), .prunes = true,
+        .acls = PLAN_ACLS(PLAN_ACL(ALLOW, "User:vendor", READ, TOPIC, PREFIXED, "pay."),
+                          PLAN_ACL(ALLOW, "User:hr", READ, TOPIC, PREFIXED, "pay.m"),
+                          PLAN_ACL(ALLOW, "User:hr", READ, GROUP, LITERAL, "*")));
+}
+
+#define PII_DENY "{principal: ann, deny: true, operation: [all], topic: [crm.pii]"
+
+TEST(a_deny_leaves_only_if_that_is_declared_and_uncovers_no_foreign_allow)
+{
+    const struct acl_binding *acls =
+        PLAN_ACLS(PLAN_ACL(DENY, "User:ann", ALL, TOPIC, LITERAL, "crm.pii"),
+                  PLAN_ACL(ALLOW, "User:*", READ, TOPIC, LITERAL, "*"));
+    const char *deletion = "- acl delete User:ann --topic crm.pii --operation all --deny\n";
+    const char *allowing =
+        "owns: [crm.*]\nacls: [{principal: '*', operation: [read], topic: ['*']}]";
+    EXPECT_PLAN("? acl delete User:ann --topic crm.pii --operation all --deny  # needs an entry in "
+                "acls with absent: true\n",
+                .files = allowing, .acls = acls, .prunes = true);
+    EXPECT_PLAN(deletion, .files = allowing, .previous = "acls: [" PII_DENY "}]", .acls = acls);
+    EXPECT_PLAN(
+        "x the files have dropped 'Deny User:ann All on Topic literal:crm.pii from *', which "
+        "stays because it limits 'Allow User:* Read on Topic literal:* from *', and that is in "
+        "no file. Declare one of them with absent: true, or the Deny again\n",
+        .files = "acls: []", .previous = "acls: [" PII_DENY "}]", .acls = acls);
+    EXPECT_PLAN(deletion, .files = "acls: [" PII_DENY ", absent: true}]", .acls = acls);
+    EXPECT_PLAN("", .files = "acls: []", .previous = "acls: [" PII_DENY ", absent: true}]",
+                .acls = acls);
+    EXPECT_PLAN(
+        "1: 'Deny User:ann All on Topic literal:crm.pii from *' is also declared as absent\n",
+        .files = "acls: [" PII_DENY "}, " PII_DENY ", absent: true}]");
+}
+
+TEST(prune_keeps_what_pipelines_need_and_what_no_file_can_declare)
+{
+    EXPECT_PLAN(
+        "- acl delete User:plan --topic t --operation write\n"
+        "? 'Allow User:ci All on Topic literal:t from *' is in no file, and stays because its "
+        "principal administers the cluster\n"
+        "? 'Allow User:plan Describe on Topic literal:t from *' is in no file, and stays because its "
+        "principal may check the files with flotilla diff\n"
+        "? 'Allow User:x ClusterAction on Topic literal:t from *' is in no file, and stays because no "
+        "file can declare it\n"
+        "? User:plan keeps Allows that are in no file, on resources that the files do not own: "
+        "Allow User:plan Describe on Cluster literal:kafka-cluster from *\n",
+        .files = "owns: [t]", .prunes = true,
+        .acls = PLAN_ACLS(PLAN_ACL(ALLOW, "User:ci", ALL, TOPIC, LITERAL, "t"),
+                          PLAN_ACL(ALLOW, "User:ci", ALTER, CLUSTER, LITERAL, "kafka-cluster"),
+                          PLAN_ACL(ALLOW, "User:plan", DESCRIBE, CLUSTER, LITERAL, "kafka-cluster"),
+                          PLAN_ACL(ALLOW, "User:plan", DESCRIBE, TOPIC, LITERAL, "t"),
+                          PLAN_ACL(ALLOW, "User:plan", WRITE, TOPIC, LITERAL, "t"),
+                          PLAN_ACL(ALLOW, "User:x", CLUSTER_ACTION, TOPIC, LITERAL, "t")));
+}
+
+TEST(a_deny_that_would_lock_the_caller_out_is_a_mistake)
+{
+    const char *files = "acls: [{principal: '*', deny: true, operation: [alter], cluster: true}]";
+    EXPECT_PLAN(
+        "1: 'Deny User:* Alter on Cluster literal:kafka-cluster from *' would lock you out, so "
+        "that you could not apply these files. Apply them as a super user, or add force: true\n",
+        .files = files, .caller = "User:ci");
+    EXPECT_PLAN("+ acl add '*' --deny --operation alter --cluster\n", .files = files,
+                .is_caller_exempt = true);
+}
+
+TEST(a_dropped_cluster_or_group_loses_only_the_settings_that_it_declared)
+{
+    EXPECT_PLAN("- group config g --unset flotilla.lag.limit.ms  # was 1h\n"
+                "- cluster config --unset log.retention.ms  # was 30d\n",
+                .files = "topics: {}", .prunes = true,
+                .previous =
+                    "cluster: {config: {log.retention.ms: 30d}}\ngroups: {g: {lag-limit: 1h}}",
+                .live = "cluster: {config: {log.retention.ms: 30d, message.max.bytes: 2MiB}}\n"
+                        "groups: {g: {config: {flotilla.lag.limit.ms: 3600000}}}");
+}
+
+TEST(a_dropped_audit_mode_or_subscription_is_a_mismatch)
+{
+    EXPECT_PLAN(
+        "x authorization=audit is in no file, and stays, so no ACL is enforced. Declare the "
+        "mode that you want\n",
+        .files = "cluster: {}", .prunes = true,
+        .live = "cluster: {config: {authorization: audit}}");
+    EXPECT_PLAN("x the files have dropped the subscription of queue q to t. Its removal can lose "
+                "messages, so add to the queue: accept: [subscription t to none]\n",
+                .files = "queues: {q: {}}", .previous = "queues: {q: {subscriptions: {t: {}}}}",
+                .live = LIVE_QUEUE(", subscriptions: {t: {}}"));
 }
 
 TEST(prune_deletes_only_the_quotas_of_the_files_users)
@@ -442,27 +552,54 @@ TEST(a_schema_follows_its_references_and_its_level_and_precedes_its_lock)
 
 /* ---- fates ---- */
 
-TEST(a_standby_skips_what_its_mirror_decides)
+TEST(a_standby_leaves_only_the_mirrors_own_rows_to_it_and_counts_their_differences)
 {
     struct slice local = slice_of_text("local-*");
+    struct describe_mirrors_topic copy = { .name = slice_of_text("copy"),
+                                           .topic_id = { { 1 } },
+                                           .phase = MIRROR_PHASE_MIRRORING };
     struct describe_mirrors_mirror mirror = { .name = slice_of_text("east"),
                                               .phase = MIRROR_PHASE_MIRRORING,
                                               .selection.excludes = { .at = &local, .n = 1 },
+                                              .topics = { .at = &copy, .n = 1 },
                                               .is_standby = true,
                                               .uses_tls = true,
                                               .may_have_flotilla_source = true };
-    EXPECT_PLAN("+ topic create local-log\n"
-                "= topic t is left to mirror east\n"
-                "= queue local-jobs waits until mirror east promotes queue failed\n"
-                "= user ann is left to mirror east\n"
-                "= the quotas are left to mirror east\n"
-                "= 3 ACLs are left to mirror east\n",
-                .files = "owns: ['*']\ntopics: {t: {}, local-log: {}}\nusers: {ann: {}}\n"
-                         "queues: {local-jobs: {dead-letters: failed}}\n"
-                         "quotas: [{for-user: ann, producer_byte_rate: 5}]\n"
-                         "acls: [{principal: ann, producer: true, topic: [t]}]",
-                .acls = PLAN_ACLS(PLAN_ACL(ALLOW, "User:b", READ, TOPIC, LITERAL, "t")),
-                .mirror = &mirror, .prunes = true);
+    EXPECT_PLAN(
+        "+ topic create local-log\n"
+        "x topic create t  # left to mirror east\n"
+        "x topic grow copy 4  # left to mirror east\n"
+        "x queue create local-jobs --dead-letters failed  # waits for queue failed, which is "
+        "left to mirror east\n"
+        "= topic copy is left to mirror east\n",
+        .files = "topics: {t: {}, local-log: {}, copy: {partitions: 4}}\n"
+                 "queues: {local-jobs: {dead-letters: failed}}",
+        .live = LIVE_TOPIC("copy", ", config: {retention.ms: 1d}"), .mirror = &mirror,
+        .prunes = true);
+    EXPECT_PLAN(
+        "x schema register t.avsc --subject t-value  # mirrored records need the source's schema "
+        "ids; run flotilla mirror update east --source-registry URL\n",
+        .files = "schemas: {t-value: {file: t.avsc}}", .mirror = &mirror,
+        .schema_checks = "{\"t-value\": {\"result\": \"new\"}}");
+    EXPECT_PLAN(
+        "+ acl add eve --operation read --topic t --deny\n"
+        "~ user password own  # with the password from $A on standard input\n"
+        "+ quota set producer_byte_rate=5 --for-user own\n"
+        "- user delete old\n"
+        "- acl delete User:c --topic t --operation read\n"
+        "x 'Allow User:b Read on Topic literal:t from *' is left to mirror east, which keeps it "
+        "until its source has removed it\n"
+        "x user create new  # left to mirror east\n"
+        "= user copied is left to mirror east\n",
+        .files =
+            "owns: [t]\nquotas: [{for-user: own, producer_byte_rate: 5}]\n"
+            "users: {own: {password-env: A}, copied: {password-env: B}, new: {password-env: C}}\n"
+            "acls: [{principal: eve, operation: [read], topic: [t], deny: true}]",
+        .previous = "users: {old: {password-env: D}, named: {}}", .deletes_users = true,
+        .live = "users: {own: {}, copied: {}, old: {}, named: {}}", .copied_user = "copied",
+        .acls = PLAN_ACLS(PLAN_ACL(ALLOW, "User:b", READ, TOPIC, LITERAL, "t"),
+                          PLAN_ACL(ALLOW, "User:c", READ, TOPIC, LITERAL, "t")),
+        .copied_acls_n = 1, .mirror = &mirror, .prunes = true, .sets_passwords = true);
 }
 
 TEST(a_running_restore_makes_the_plan_unknown)
