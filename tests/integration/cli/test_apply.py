@@ -98,6 +98,7 @@ def test_every_kind_is_created_changed_and_pruned_and_a_second_run_has_no_step(c
     assert len(cluster.ask("acl", "list", "reports")) == 3
     assert cluster.run("diff", path, "--check").returncode == 0
     cluster.flotilla("apply", path, "--prune")
+    file(path.read_text().replace("accept: [subscription shop.orders to none]", ""))
     assert cluster.flotilla("diff", path, "--prune") == "No steps. Passwords are not compared.\n"
     assert cluster.ask("acl", "list", "reports") == cluster.ask("quota", "list") == []
     assert cluster.ask("queue", "config", "shop-jobs")["dead_letter_queue"] is None
