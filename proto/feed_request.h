@@ -12,7 +12,7 @@ enum {
 };
 
 /* ListOffsets for the latest offset with `feed_queue` returns the offset below which that queue has all
- * matching records. A client stores it with a new subscription. Before it ends a subscription or changes
+ * matching records. Before a client ends a subscription or changes
  * its content, it waits until that offset has reached the log's end of that moment. After such
  * a change it asks once more with `feed_change`, so that the leader applies it to every later record. */
 #define FEED_ALL_QUEUES "*"

@@ -5,7 +5,7 @@
  *    This request changes nothing, except that the caller replaces an owner who has lost its permissions.
  * 2. Let the controllers check the new subscription without storing it.
  * 3. Open the queue's feed at the topic's end, unless it is open.
- * 4. Store the subscription, with the offset at which the feed stands.
+ * 4. Store the subscription, with the topic's present end. The feed may be left over from an earlier one.
  *
  * After a failure in step 4 the feed stays open, because a concurrent request may need it. The coordinator
  * closes it later. Unsubscribe undoes step 4 and then step 3. It first waits until the queue has what was
@@ -198,16 +198,15 @@ static bool parse_attribute(struct sqs_request *r, struct subject *x, const char
 
 /* ---- progress ---- */
 
-static bool plan_offset(struct sqs_request *r, void *queue)
+static bool plan_offset(struct sqs_request *r, void *query)
 {
-    sqs_call_list_offset(r, *(const char **)queue, NULL);
+    sqs_call_list_offset(r, query);
     return true;
 }
 
-/* As sqs_call_list_offset. */
-static bool read_offset(struct sqs_request *r, const char *queue, int64_t *out)
+static bool read_offset(struct sqs_request *r, struct sqs_offset_query query, int64_t *out)
 {
-    if (!sqs_call_run(r, plan_offset, (void *)&queue) || !sqs_call_check_all(r)) return false;
+    if (!sqs_call_run(r, plan_offset, &query) || !sqs_call_check_all(r)) return false;
     *out = sqs_call_offset(r->calls);
     return true;
 }
@@ -222,12 +221,12 @@ static bool await_feed(struct sqs_request *r, const char *queue, struct backlog 
 {
     enum { POLL_MS = 20, WAIT_MS_MAX = 20000 }; /* SDKs give up after 30 s */
     uint64_t began_ms = exchange_now_ms(r->exchange), moved_ms = began_ms;
+    struct sqs_offset_query progress = { .feed_queue = queue != NULL ? queue : FEED_ALL_QUEUES };
     *out = (struct backlog){ 0 };
     if (r->queue.is_mirrored) return true;
-    if (!read_offset(r, NULL, &out->end_offset)) return false;
+    if (!read_offset(r, (struct sqs_offset_query){ 0 }, &out->end_offset)) return false;
     for (int64_t previous = -1;; previous = out->first_offset) {
-        if (!read_offset(r, queue != NULL ? queue : FEED_ALL_QUEUES, &out->first_offset))
-            return false;
+        if (!read_offset(r, progress, &out->first_offset)) return false;
         uint64_t now_ms = exchange_now_ms(r->exchange);
         if (out->first_offset != previous) moved_ms = now_ms;
         if (out->first_offset >= out->end_offset || now_ms - moved_ms > FEED_STALLED_MS ||
@@ -326,11 +325,15 @@ static bool change(struct sqs_request *r, struct subject *x, enum sqs_change_mod
     return sqs_call_run(r, plan_change, x) && check_change(r, x);
 }
 
-static bool plan_confirmation(struct sqs_request *r, void *arg)
+/* The leader then applies the change to every later message. That wait fails if a concurrent request has
+ * changed the subscription again. */
+static void await_leader(struct sqs_request *r, const struct subject *x)
 {
-    const struct subject *x = arg;
-    sqs_call_list_offset(r, x->queue, subscription_change_text(&x->change, &r->arena));
-    return true;
+    int64_t ignored;
+    struct sqs_offset_query query = { .feed_queue = x->queue,
+                                      .feed_change =
+                                          subscription_change_text(&x->change, &r->arena) };
+    if (!read_offset(r, query, &ignored)) r->error.code = SQS_OK;
 }
 
 bool sns_set_subscription_attributes(struct sqs_request *r)
@@ -347,8 +350,7 @@ bool sns_set_subscription_attributes(struct sqs_request *r)
         (!change(r, &x, SQS_CHANGE_TRIAL) || !prepare_new_content(r, &x)))
         return false;
     if (!change(r, &x, SQS_CHANGE_FOR_REAL)) return false;
-    /* It fails if a concurrent request has changed the subscription again. */
-    if (is_content && !sqs_call_run(r, plan_confirmation, &x)) r->error.code = SQS_OK;
+    if (is_content) await_leader(r, &x);
     await(r, &x, shows_change);
     return true;
 }
@@ -503,7 +505,8 @@ static bool create(struct sqs_request *r, struct subject *x)
     int64_t from = 0;
     x->change.named |= SUBSCRIPTION_ENVELOPE | SUBSCRIPTION_TOPIC_ARN | SUBSCRIPTION_QUEUE_ARN;
     if (!change(r, x, SQS_CHANGE_TRIAL) || !sqs_call_run(r, plan_opening, x) ||
-        !sqs_call_check_all(r) || !read_offset(r, x->queue, &from))
+        !sqs_call_check_all(r) ||
+        !read_offset(r, (struct sqs_offset_query){ .is_read_committed = true }, &from))
         return false;
     x->change.to.from = slice_of_text(arena_printf(&r->arena, "%" PRId64, from));
     x->change.named |= SUBSCRIPTION_FROM;

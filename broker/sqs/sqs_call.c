@@ -256,16 +256,17 @@ void sqs_call_feed(struct sqs_request *r, const char *queue, struct slice topic,
                    request.group_id);
 }
 
-void sqs_call_list_offset(struct sqs_request *r, const char *feed_queue, const char *feed_change)
+void sqs_call_list_offset(struct sqs_request *r, const struct sqs_offset_query *q)
 {
     struct list_offsets_partition latest = { .current_leader_epoch = -1, .timestamp = -1 };
     struct list_offsets_topic topic = { .name = slice_of_text(r->name),
                                         .partitions = { KEEP(r, latest), .n = 1 } };
     struct list_offsets_request request = {
         .replica_id = -1,
+        .isolation_level = q->is_read_committed ? 1 : 0,
         .topics = { KEEP(r, topic), .n = 1 },
-        .feed_queue = slice_of_text(feed_queue != NULL ? feed_queue : ""),
-        .feed_change = slice_of_text(feed_change != NULL ? feed_change : ""),
+        .feed_queue = slice_of_text(q->feed_queue != NULL ? q->feed_queue : ""),
+        .feed_change = slice_of_text(q->feed_change != NULL ? q->feed_change : ""),
         .metadata_version = (int64_t)cluster_version(exchange_cluster(r->exchange)),
     };
     to_leader(add(r, "read the progress of subscriptions", API_LIST_OFFSETS, 6, KEEP(r, request)),

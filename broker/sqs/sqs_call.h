@@ -69,8 +69,12 @@ void sqs_call_change_subscriptions(struct sqs_request *r, const char *queue,
 /* `offset` is one of proto/feed_request.h. */
 void sqs_call_feed(struct sqs_request *r, const char *queue, struct slice topic, int64_t offset);
 /* Asks for the end of the request's SNS topic, or with a queue for its progress there
- * (proto/feed_request.h). Both texts may be NULL. sqs_call_offset reads the result of a call that has succeeded. */
-void sqs_call_list_offset(struct sqs_request *r, const char *feed_queue, const char *feed_change);
+ * (proto/feed_request.h). sqs_call_offset reads the result of a call that has succeeded. */
+struct sqs_offset_query {
+    const char *feed_queue, *feed_change; /* either may be NULL */
+    bool is_read_committed;
+};
+void sqs_call_list_offset(struct sqs_request *r, const struct sqs_offset_query *q);
 int64_t sqs_call_offset(const struct sqs_call *call);
 /* Lists the topics in which the queue's group has state. */
 void sqs_call_describe_group(struct sqs_request *r);

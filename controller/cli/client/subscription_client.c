@@ -139,13 +139,13 @@ static int list_ends(struct offsets *o, struct slice *out)
     return failed;
 }
 
-/* Adds the offsets at which the feed has just been opened. */
-static int add_start(struct cli *cli, struct brokers *b, const char *queue,
-                     struct subscription_change *change)
+/* The feed's progress may be left over from an earlier subscription, so it does not say where this one
+ * begins. An open transaction may commit after that. */
+static int add_start(struct cli *cli, struct brokers *b, struct subscription_change *change)
 {
     struct offsets o;
     int failed = offsets_open(&o, cli, b, arena_text(&cli->arena, change->to.topic), -1);
-    o.feed_queue = queue;
+    o.is_read_committed = true;
     if (failed == CLI_DONE) failed = list_ends(&o, &change->to.from);
     change->named |= SUBSCRIPTION_FROM;
     offsets_close(&o);
@@ -254,15 +254,16 @@ int subscription_apply(struct cli *cli, struct brokers *b, const char *queue,
     int failed = subscription_check(cli, queue, change);
     if (failed == CLI_DONE && !change->must_exist)
         failed = share_groups_reset(cli, b, feed_group_of(cli, queue), &topic);
-    if (failed == CLI_DONE && !change->must_exist) failed = add_start(cli, b, queue, &whole);
+    if (failed == CLI_DONE && !change->must_exist) failed = add_start(cli, b, &whole);
     if (failed == CLI_DONE) failed = append(cli, queue, &whole, false);
     if (failed == CLI_DONE && change->must_exist && (change->named & SUBSCRIPTION_CONTENT) != 0)
         await_leaders(cli, b, queue, change);
     return failed;
 }
 
-/* The coordinator refuses until its metadata lacks the subscription. */
-static bool close_feed(struct cli *cli, struct brokers *b, const char *queue, struct slice topic)
+/* The coordinator refuses until its metadata lacks the subscription. If this fails, it deletes the progress
+ * later. */
+static void close_feed(struct cli *cli, struct brokers *b, const char *queue, struct slice topic)
 {
     const char *group = feed_group_of(cli, queue);
     struct alter_share_group_offsets_partition close = { .start_offset = FEED_OFFSET_CLOSE };
@@ -273,10 +274,8 @@ static bool close_feed(struct cli *cli, struct brokers *b, const char *queue, st
          loop_pause(&cli->loop, PAUSE_MS)) {
         struct alter_share_group_offsets_response r = { .error_code = KAFKA_REQUEST_TIMED_OUT };
         (void)groups_peek(cli, b, &ask, &r);
-        int16_t code = exchange_first_error(&alter_offsets, &r).code;
-        if (!failure_is_passing(code)) return code == KAFKA_NONE;
+        if (!failure_is_passing(exchange_first_error(&alter_offsets, &r).code)) return;
     }
-    return false;
 }
 
 int subscription_remove(struct cli *cli, struct brokers *b, const char *queue, struct slice topic,
@@ -284,11 +283,7 @@ int subscription_remove(struct cli *cli, struct brokers *b, const char *queue, s
 {
     int failed = check_topic_name(cli, topic);
     if (failed == CLI_DONE) failed = alter(cli, queue, OPERATION_SUBTRACT, topic, validate_only);
-    if (failed == CLI_DONE && !validate_only && !close_feed(cli, b, queue, topic))
-        cli_warn(cli,
-                 "the progress of the subscription stays for ten minutes. If %s subscribes again "
-                 "before that, it continues from there",
-                 subject_of(cli, queue));
+    if (failed == CLI_DONE && !validate_only) close_feed(cli, b, queue, topic);
     return failed;
 }
 

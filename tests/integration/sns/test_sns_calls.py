@@ -3,6 +3,7 @@
 import json
 
 import pytest
+from cluster import eventually
 from confluent_kafka import Producer
 from servers.sns_clients import RAW, policy_for, queue_arn, string_attributes, subscribe, topic_arn
 from servers.sqs_clients import attributes, bodies, counts, error_of, receive
@@ -135,6 +136,16 @@ def test_a_new_subscription_gets_no_earlier_message(sns, sqs, end):
     subscribe(sns, end, end, **RAW)
     sns.publish(TopicArn=topic, Message="later")
     assert bodies(receive(sqs, end)) == ["later"]
+
+
+def test_a_new_subscription_does_not_resume_progress_that_is_left_over(cluster, sns, sqs, name):
+    subscribe(sns, name, name, **RAW)
+    cluster.flotilla("topic", "config", name, "--unset", "flotilla.queue.subscriptions")
+    eventually("it has ended", lambda: not sns.list_subscriptions_by_topic(TopicArn=topic_arn(name))["Subscriptions"])
+    sns.publish(TopicArn=topic_arn(name), Message="between")
+    subscribe(sns, name, name, **RAW)
+    sns.publish(TopicArn=topic_arn(name), Message="later")
+    assert bodies(receive(sqs, name)) == ["later"]
 
 
 def test_a_delayed_message_outlasts_its_subscription_and_is_counted(sns, sqs, name):
