@@ -29,6 +29,18 @@ TEST(subscriptions_keep_their_guarantees_under_all_faults)
     sim_for_seeds(1, 2, one_storm, NULL);
 }
 
+/* The subscription is behind until the queue's staging topic has a new leader. */
+static void shift_with_backlog(struct feed_workload *w, struct flotilla *f)
+{
+    flotilla_settle(f, PATIENCE_MS);
+    int leader = flotilla_partition_leader(f, feed_queue_names[FEED_QUEUES - 1], 0);
+    if (leader == 0) return;
+    flotilla_kill(f, BROKER(leader), SIM_POWER_LOSS);
+    flotilla_run(f, 500);
+    feed_workload_shift(w);
+    flotilla_start(f, BROKER(leader));
+}
+
 static void kill_some_leaders(struct feed_workload *w, struct flotilla *f, int rounds)
 {
     const char *const topics[] = { FEED_NEWS, feed_queue_names[0], FEED_EVENTS };
@@ -38,7 +50,7 @@ static void kill_some_leaders(struct feed_workload *w, struct flotilla *f, int r
         if (leader == 0) continue;
         flotilla_kill(f, BROKER(leader), SIM_POWER_LOSS);
         flotilla_start(f, BROKER(leader));
-        feed_workload_shift(w);
+        if (round % 2 == 1) shift_with_backlog(w, f);
     }
     flotilla_settle(f, PATIENCE_MS);
 }

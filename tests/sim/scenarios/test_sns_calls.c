@@ -197,7 +197,10 @@ TEST(a_broker_that_lacks_a_new_subscription_does_not_report_its_end)
 /* The queue's leader dies before the publication, so the message still waits when the call arrives. */
 static void publish_and_call(int number, const char *form)
 {
-    int victim = BROKER(flotilla_partition_leader(sns_cluster.f, "all.fifo", 0));
+    int leader;
+    while ((leader = flotilla_partition_leader(sns_cluster.f, "all.fifo", 0)) == 0)
+        flotilla_run(sns_cluster.f, 100);
+    int victim = BROKER(leader);
     flotilla_kill(sns_cluster.f, victim, SIM_POWER_LOSS);
     int broker = victim == BROKER(1) ? 2 : 1;
     retry_form(broker, publication(number));
