@@ -50,11 +50,13 @@ static void health_of_notifications(struct problems *ps, const struct cluster_st
                    "correct notify.file or repair the receiver, and run flotilla notify test");
     for (uint32_t i = 0; i < s->controllers.n; i++) {
         const struct cluster_status_controller *c = &s->controllers.at[i];
-        if (c->notify_failure.n > 0 &&
-            problems_add(ps, PROBLEM_NOTIFICATIONS_FAILING, "", "if controller %d leads, its %s",
-                         c->node_id, problems_copy(ps, c->notify_failure)))
-            remedy_act(ps, REMEDY_REPAIR, REMEDY_CONTROLLER(c->node_id),
-                       "correct its notify.file, and run flotilla notify test");
+        if (c->notify_failure.n > 0 && problems_add(ps, PROBLEM_NOTIFICATIONS_FAILING,
+                                                    problems_text(ps, "controller %d", c->node_id),
+                                                    "if controller %d leads, its %s", c->node_id,
+                                                    problems_copy(ps, c->notify_failure)))
+            remedy_act(
+                ps, REMEDY_REPAIR, REMEDY_CONTROLLER(c->node_id),
+                "give every controller the same valid notify.file, and run flotilla notify test");
     }
 }
 

@@ -9,9 +9,10 @@ static void add_expiry(struct problems *ps, enum problem_code code, struct remed
                        int64_t expires_ms, struct slice file)
 {
     if (problems_add(ps, code, problems_text(ps, "%s-%d", node.role, node.id),
-                     "a certificate of %s %d %s at %s", node.role, node.id,
+                     "a certificate of %s %d %s at %s%s%s", node.role, node.id,
                      code == PROBLEM_CERTIFICATE_EXPIRED ? "expired" : "expires",
-                     time_text_of(expires_ms).text))
+                     time_text_of(expires_ms).text, file.n > 0 ? ", in " : "",
+                     problems_copy(ps, file)))
         remedy_act(ps, REMEDY_REPAIR, node, "renew the one %s%s",
                    file.n > 0 ? "in " : "that its metric tls_certificate_expiry_seconds shows",
                    problems_copy(ps, file));
@@ -30,6 +31,7 @@ void health_of_certificates(struct problems *ps, const struct cluster_status_res
 {
     for (uint32_t i = 0; i < s->lapsed_certificates.n; i++) {
         const struct cluster_status_lapsed_certificate *c = &s->lapsed_certificates.at[i];
+        if (c->expired_ms == 0) continue; /* the leader carries the problem from the history */
         add_expiry(ps, PROBLEM_CERTIFICATE_EXPIRED,
                    (struct remedy_node){ node_role_text(c->role), c->node_id }, c->expired_ms,
                    c->file);

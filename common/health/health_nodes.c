@@ -143,7 +143,7 @@ static void add_offline_broker(struct problems *ps, const struct cluster_status_
                                const struct cluster_status_broker *b, const char *id)
 {
     struct remedy_node node = REMEDY_BROKER(b->node_id);
-    if (slice_equal_text(b->mode, "maintenance")) {
+    if (slice_equal_text(b->mode, "maintenance") && b->is_shutting_down) {
         if (problems_add(ps, PROBLEM_BROKER_IN_MAINTENANCE, id,
                          "broker %s is not active: it is in maintenance", id))
             remedy_act(ps, REMEDY_START, node, "start broker %s when the work is done", id);
@@ -229,9 +229,10 @@ void health_of_crashes(struct problems *ps, const struct cluster_status_response
         struct remedy_node node = { node_role_text(c->role), c->node_id };
         const char *name = problems_text(ps, "%s %d", node.role, node.id);
         if (problems_add(ps, PROBLEM_NODE_RESTARTING, name,
-                         "%s has crashed or been killed %d times in the last hour", name,
+                         "%s has crashed or been restarted %d times in the last hour", name,
                          c->crashes))
-            remedy_act(ps, REMEDY_REPAIR, node,
-                       "read its log, and check whether it runs out of memory");
+            remedy_act(
+                ps, REMEDY_REPAIR, node,
+                "read its log, and check whether it runs out of memory or fails a liveness probe");
     }
 }

@@ -2,16 +2,20 @@
 
 #include "common/base/array.h"
 #include "common/base/assert.h"
+#include "common/base/crc32c.h"
 #include "common/storage/durable.h"
 #include "proto/gen/disk.h"
 
 enum { MAGIC = 0x464c4859 /* "FLHY" */, FORMAT = 1, HEAD_BYTES = 16, ARENA_BYTES = 1 << 20 };
+enum { STATE_KEYS_MAX = 4096 }; /* more than three outcomes for each code and receiver */
 
 struct item {
     struct list arrival;
     uint64_t cursor;
     int64_t time_ms;
     int32_t checkpoint_of; /* a coordinator partition; -1 in other classes */
+    bool is_state;         /* see is_state_event */
+    uint32_t state_key;
     size_t size_bytes;
     uint8_t frame[];
 };
@@ -19,6 +23,7 @@ struct item {
 struct timeline {
     ARRAY_OF(struct item *) items; /* by their bodies, which begin with the time */
     size_t size_bytes;
+    size_t state_bytes; /* of those, in items that are state */
 };
 
 struct history_set {
@@ -42,6 +47,7 @@ static void trim(struct timeline *t, int64_t before_ms, size_t bytes_max)
         struct item *oldest = t->items.at[n];
         if (oldest->time_ms >= before_ms && t->size_bytes <= bytes_max) break;
         t->size_bytes -= oldest->size_bytes;
+        if (oldest->is_state) t->state_bytes -= oldest->size_bytes;
         list_remove(&oldest->arrival);
         free(oldest);
     }
@@ -101,6 +107,51 @@ struct history_entry history_set_checkpoint(const struct history_set *set,
     return entry;
 }
 
+static void remove_item(struct timeline *t, size_t i)
+{
+    struct item *item = t->items.at[i];
+    t->items.n--;
+    memmove((void *)(t->items.at + i), (void *)(t->items.at + i + 1),
+            (t->items.n - i) * sizeof(struct item *));
+    t->size_bytes -= item->size_bytes;
+    if (item->is_state) t->state_bytes -= item->size_bytes;
+    list_remove(&item->arrival);
+    free(item);
+}
+
+/* A new leader recovers state from these events: what each receiver has been told, and which nodes
+ * keep restarting. They have a limit of their own, so that no other events displace them. */
+static bool is_state_event(const struct history_event *e)
+{
+    return e != NULL && (slice_has_prefix(e->kind, "alert") || slice_equal_text(e->kind, "crash") ||
+                         slice_equal_text(e->kind, "stop"));
+}
+
+static size_t find_oldest(const struct timeline *t, bool is_state)
+{
+    size_t i = 0;
+    while (t->items.at[i]->is_state != is_state) i++;
+    return i;
+}
+
+/* The first state that a later one repeats, so that a flapping alert displaces only itself. */
+static size_t find_repeated(const struct timeline *t)
+{
+    struct {
+        uint32_t key, place; /* the index plus one; 0: free */
+    } seen[STATE_KEYS_MAX] = { 0 };
+    for (size_t i = 0, keys = 0; i < t->items.n && keys < STATE_KEYS_MAX - 1; i++) {
+        if (!t->items.at[i]->is_state) continue;
+        uint32_t key = t->items.at[i]->state_key, slot = key % STATE_KEYS_MAX;
+        while (seen[slot].place != 0 && seen[slot].key != key) slot = (slot + 1) % STATE_KEYS_MAX;
+        if (seen[slot].place != 0) return seen[slot].place - 1;
+        seen[slot].key = key;
+        seen[slot].place = (uint32_t)i + 1;
+        keys++;
+    }
+    return find_oldest(t, /* is_state */ true);
+}
+
 /* Removes the checkpoint that `body` replaces. Returns false if that one is not older. */
 static bool supersede(struct timeline *t, int32_t coordinator_partition, struct slice body)
 {
@@ -108,10 +159,7 @@ static bool supersede(struct timeline *t, int32_t coordinator_partition, struct 
     if (i == t->items.n) return true;
     struct item *old = t->items.at[i];
     if (slice_compare(body, body_of(old)) <= 0) return false;
-    for (t->items.n--; i < t->items.n; i++) t->items.at[i] = t->items.at[i + 1];
-    t->size_bytes -= old->size_bytes;
-    list_remove(&old->arrival);
-    free(old);
+    remove_item(t, i);
     return true;
 }
 
@@ -136,6 +184,12 @@ static void insert(struct history_set *set, const struct history_entry *entry, s
     ASSERT(item != NULL);
     *item = (struct item){ .cursor = ++set->end, .time_ms = entry->time_ms, .size_bytes = frame.n };
     item->checkpoint_of = is_checkpoint ? entry->coordinator_partition : -1;
+    item->is_state = is_state_event(entry->event);
+    if (item->is_state) {
+        struct slice object = entry->event->object, message = entry->event->message;
+        item->state_key = crc32c(crc32c(0, object.at, object.n), message.at, message.n);
+        t->state_bytes += frame.n;
+    }
     memcpy(item->frame, frame.at, frame.n);
     list_init(&item->arrival);
     list_push_back(&set->arrivals, &item->arrival);
@@ -145,7 +199,10 @@ static void insert(struct history_set *set, const struct history_entry *entry, s
     t->size_bytes += frame.n;
     bool is_sample = entry->entry_class == HISTORY_CLASS_SAMPLE;
     size_t bytes_max = is_checkpoint ? HISTORY_CHECKPOINT_BYTES_MAX : HISTORY_EVENT_BYTES_MAX;
-    trim(t, 0, is_sample ? HISTORY_SAMPLE_BYTES_MAX : bytes_max);
+    if (is_sample) bytes_max = HISTORY_SAMPLE_BYTES_MAX;
+    while (t->size_bytes - t->state_bytes > bytes_max)
+        remove_item(t, find_oldest(t, /* is_state */ false));
+    while (t->state_bytes > HISTORY_EVENT_BYTES_MAX) remove_item(t, find_repeated(t));
 }
 
 /* Returns the size of the frame at the start of `bytes`, or 0 if no intact one is there. */
@@ -262,8 +319,10 @@ int64_t history_set_dropped_before_ms(const struct history_set *set)
     int64_t time_ms = 0;
     for (size_t i = HISTORY_CLASS_HEALTH; i <= HISTORY_CLASS_CHANGE; i++) {
         const struct timeline *t = &set->timelines[i];
-        bool is_full = t->size_bytes > HISTORY_EVENT_BYTES_MAX - HISTORY_FRAME_BYTES_MAX;
-        if (is_full && t->items.at[0]->time_ms > time_ms) time_ms = t->items.at[0]->time_ms;
+        if (t->size_bytes - t->state_bytes <= HISTORY_EVENT_BYTES_MAX - HISTORY_FRAME_BYTES_MAX)
+            continue;
+        int64_t oldest_ms = t->items.at[find_oldest(t, /* is_state */ false)]->time_ms;
+        if (oldest_ms > time_ms) time_ms = oldest_ms;
     }
     return time_ms;
 }

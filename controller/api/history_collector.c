@@ -15,6 +15,7 @@
 #include "common/history/history.h"
 #include "common/history/history_traffic.h"
 #include "common/rpc/call.h"
+#include "common/rpc/visibility.h"
 #include "controller/api/history_problems.h"
 #include "controller/notify/alerter.h"
 #include "proto/gen/api.h"
@@ -22,6 +23,7 @@
 enum {
     ROUND_MS = 2000,
     TIMEOUT_MS = 30000,
+    ROLLOUT_PAUSE_MS_MAX = 5 * MINUTE_MS, /* between two controllers that get a new notify.file */
     /* The average over a longer time would hide that the cluster was not observed. */
     REPORT_MS_MAX = 2 * HISTORY_SAMPLE_MS - 2 * ROUND_MS,
 };
@@ -35,7 +37,8 @@ struct peer {
     bool is_wanted, is_calling, keeps_copy;
     bool has_skipped; /* `sent` has passed entries that were not sent */
     struct call call;
-    struct err notify_failure; /* as of its last response */
+    struct err notify_failure; /* these two as of its last response */
+    uint64_t notify_digest;
 };
 
 struct pending_sample {
@@ -55,6 +58,8 @@ struct history_collector {
     ARRAY_OF(struct peer *) peers;
     int64_t sampled_ms;
     struct pending_sample pending;
+    uint64_t notify_digest;     /* of this controller, as of the last round */
+    uint64_t notify_changed_ms; /* when the digest of any controller last changed */
 };
 
 /* ---- samples ---- */
@@ -130,6 +135,14 @@ static bool can_exchange(const struct peer *p)
            uuid_equal(theirs->cluster_id, node->identity.cluster_id);
 }
 
+/* A controller that restarts with the same file is no progress of a rollout. */
+static void note_digest(struct history_collector *h, uint64_t *kept, uint64_t digest)
+{
+    if (digest == ALERTER_DIGEST_UNKNOWN || digest == *kept) return;
+    *kept = digest;
+    h->notify_changed_ms = env_now_ms(h->controller->env);
+}
+
 static void on_exchanged(struct call *call, enum status result, struct reader *body);
 
 static void exchange(struct peer *p, struct exchange_history_request q)
@@ -161,6 +174,7 @@ static void use_response(struct peer *p, const struct exchange_history_response 
     p->incarnation = r->incarnation;
     p->received = r->cursor;
     slice_to_text(r->notify_failure, p->notify_failure.text, sizeof p->notify_failure.text);
+    note_digest(p->collector, &p->notify_digest, r->notify_digest);
     bool lacks_entries = p->sent < history_set_end(history_entries(history));
     history_merge(history, r->entries);
     if (r->traffic != NULL) add_report(&p->collector->pending, r->traffic);
@@ -187,6 +201,7 @@ void serve_exchange_history(struct request *take_r)
     struct buf *frames = history_exchange(controller_of(take_r)->history,
                                           REQUEST_DECODED(take_r, exchange_history), &r);
     r.notify_failure = slice_of_text(alerter_failure(controller_of(take_r)->alerter));
+    r.notify_digest = alerter_digest(controller_of(take_r)->alerter);
     REQUEST_RESPOND(take_r, exchange_history, &r);
     buf_unref(frames);
 }
@@ -238,6 +253,7 @@ static void on_round(struct env_timer *t)
     struct history_collector *h = CONTAINER_OF(t, struct history_collector, round);
     env_timer_start_coarse(h->controller->env, t, ROUND_MS, on_round);
     finish_sample(h);
+    note_digest(h, &h->notify_digest, alerter_digest(h->controller->alerter));
     update_peers(h);
     place_copies(h);
     struct exchange_history_request q = { .wants_traffic = begin_sample_if_due(h) };
@@ -264,7 +280,10 @@ void history_collector_follow(struct history_collector *h)
 {
     env_timer_stop(h->controller->env, &h->round);
     finish_sample(h);
-    for (size_t i = 0; i < h->peers.n; i++) h->peers.at[i]->notify_failure.text[0] = '\0';
+    for (size_t i = 0; i < h->peers.n; i++) {
+        h->peers.at[i]->notify_failure.text[0] = '\0';
+        h->peers.at[i]->notify_digest = ALERTER_DIGEST_UNKNOWN;
+    }
     history_problems_free(h->problems);
     h->problems = NULL;
 }
@@ -275,12 +294,51 @@ void history_collector_date(const struct history_collector *h, struct cluster_st
     history_problems_date(h->problems, "finding", &s->findings);
 }
 
+bool history_collector_carry(struct history_collector *h, const struct request *caller,
+                             struct arena *a, struct cluster_status_response *s)
+{
+    struct problems problems = { .arena = a,
+                                 .list = &s->problems,
+                                 .feature_level = s->feature_level };
+    struct problems all = { .arena = a, .list = &(struct problem_array){ 0 } };
+    struct problems visible = { .arena = a, .list = &s->findings };
+    if ((s->is_evaluated &&
+         !history_problems_carry(h->problems, s, "problem", &s->problems, &problems)) ||
+        !history_problems_carry(h->problems, s, "finding", &s->findings, &all))
+        return false;
+    (void)visibility_merge_findings(visibility_of(caller), all.list, &visible);
+    return !visible.is_incomplete;
+}
+
+bool history_collector_has_open(const struct history_collector *h, enum problem_code code,
+                                const char *object)
+{
+    return history_problems_is_open(h->problems, code, object);
+}
+
+static const char *notify_difference(const struct history_collector *h, const struct peer *p)
+{
+    uint64_t own = alerter_digest(h->controller->alerter);
+    if (own == ALERTER_DIGEST_UNKNOWN || p->notify_digest == ALERTER_DIGEST_UNKNOWN ||
+        p->notify_digest == own || !can_exchange(p))
+        return "";
+    /* Even during a rollout, the operator must know that no alert would be sent now. */
+    if (own == ALERTER_DIGEST_NO_RECEIVERS)
+        return "notify.file applies, but the present leader has no receivers and sends nothing";
+    if (env_now_ms(h->controller->env) - h->notify_changed_ms < ROLLOUT_PAUSE_MS_MAX &&
+        !history_problems_is_open(h->problems, PROBLEM_NOTIFICATIONS_FAILING, NULL))
+        return "";
+    return p->notify_digest == ALERTER_DIGEST_NO_RECEIVERS
+               ? "notify.file is not set or has no receivers, so nothing is sent"
+               : "notify.file applies, which differs from that of the present leader";
+}
+
 const char *history_collector_notify_failure(const struct history_collector *h, int32_t node_id)
 {
     for (size_t i = 0; i < h->peers.n; i++) {
         const struct peer *p = h->peers.at[i];
-        if (p->process.role == PROCESS_CONTROLLER && p->process.node_id == node_id)
-            return p->notify_failure.text;
+        if (p->process.role != PROCESS_CONTROLLER || p->process.node_id != node_id) continue;
+        return p->notify_failure.text[0] != '\0' ? p->notify_failure.text : notify_difference(h, p);
     }
     return "";
 }

@@ -1,8 +1,10 @@
 /* 1. A new leader reads from the history which problems are open, so that it repeats none of them.
  * 2. It sweeps the status, one page at a time, so that a large cluster does not stall the event loop.
  * 3. A problem begins or ends when two sweeps in a row agree. The event has the time of the first.
- * 4. Each sweep tells the alerter which codes may exist, and which problems are due.
- * 5. A due problem is recorded again every 12 hours, and when the history has dropped its event, so
+ * 4. An open problem is carried while status_evidence.h has a gap for it. Every status lists it then,
+ *    including that of the sweep, so the status and the alerts cannot disagree.
+ * 5. Each sweep tells the alerter which codes may exist, and which problems are due.
+ * 6. A due problem is recorded again every 12 hours, and when the history has dropped its event, so
  *    that the next leader knows that it is due.
  *
  * A page that cannot be evaluated is tried again, so it never counts as free of problems. */
@@ -19,9 +21,9 @@
 #include "common/history/history.h"
 #include "common/remote/bucket_node.h"
 #include "controller/api/status.h"
-#include "controller/api/status_findings.h"
+#include "controller/api/status_evidence.h"
 #include "controller/notify/alerter.h"
-#include "controller/notify/hold_down.h"
+#include "controller/notify/partition_holds.h"
 
 enum {
     PAGE_PARTITIONS = 4000,
@@ -38,7 +40,10 @@ struct tracked {
     bool is_open;               /* the history has its beginning, and no end */
     size_t count;               /* in the running sweep */
     int64_t changed_ms;         /* when the last sweep contradicted is_open; else 0 */
-    bool is_listed;             /* by the running sweep */
+    bool was_reported;          /* by the last sweep that listed it, which did not just carry it */
+    bool may_be_cause;          /* it is carried, and may be why its node is silent */
+    uint64_t listed_in;         /* the last status that has listed it, by its number */
+    struct slice only_topic;    /* of all partitions that share it; null if unknown or several */
     int64_t began_ms, recorded_ms;
     struct hold_down hold;
     enum problem_code code;
@@ -51,7 +56,11 @@ struct history_problems {
     struct tracked *tracked;
     uint32_t tracked_of[PROBLEM_CODES + 1]; /* the last counts the codes of later releases */
     bool has_loaded;
-    bool lacks_leaders; /* the running sweep has an unavailable partition */
+    bool has_swept;
+    uint64_t statuses; /* counts the calls of history_problems_carry */
+    struct partition_holds partitions;
+    /* Whether the running and the last sweep have a degraded partition that no maintenance explains. */
+    bool is_degraded_otherwise, was_degraded_otherwise;
     int32_t next_partition;
 };
 
@@ -140,20 +149,36 @@ static bool can_alert(const struct tracked *t)
     return t->code != PROBLEM_CODES && problem_alerting_of(t->code).urgency != PROBLEM_URGENCY_NONE;
 }
 
+static bool is_open_for(const struct history_problems *all, enum problem_code code,
+                        struct slice object)
+{
+    char key[128];
+    snprintf(key, sizeof key, "%s %s %.*s", problem_row(code)->code, problem_row(code)->object_kind,
+             (int)object.n, (const char *)object.at);
+    const struct tracked *t = find(all, slice_of_text(key));
+    return t != NULL && t->is_open;
+}
+
+bool history_problems_is_open(const struct history_problems *all, enum problem_code code,
+                              const char *object)
+{
+    if (all == NULL) return false;
+    if (object != NULL) return is_open_for(all, code, slice_of_text(object));
+    for (const struct tracked *t = all->tracked; t != NULL; t = t->hh.next)
+        if (t->is_open && t->code == code) return true;
+    return false;
+}
+
 /* A rolling restart gives the problems of partitions and of the cluster one episode for each node.
  * The absences of a crashing node have the alert node_restarting. */
 static bool counts_episodes(const struct history_problems *all, const struct tracked *t)
 {
-    char key[96];
     struct slice object = t->event.object;
     if (!can_alert(t) || slice_equal_text(object, "partitions") ||
         slice_equal_text(object, "cluster"))
         return false;
     if (t->code != PROBLEM_BROKER_OFFLINE && t->code != PROBLEM_CONTROLLER_OFFLINE) return true;
-    snprintf(key, sizeof key, "%s node %.*s", problem_row(PROBLEM_NODE_RESTARTING)->code,
-             (int)object.n, (const char *)object.at);
-    const struct tracked *crashing = find(all, slice_of_text(key));
-    return crashing == NULL || !crashing->is_open;
+    return !is_open_for(all, PROBLEM_NODE_RESTARTING, object);
 }
 
 static void begin(struct history_problems *all, struct tracked *t, int64_t wall_ms,
@@ -242,33 +267,175 @@ static struct tracked *find_stuck(const struct history_problems *all, struct are
     return t != NULL && !is_dormant(t) ? t : NULL;
 }
 
+static struct tracked *find_listed(const struct history_problems *all, struct arena *a,
+                                   const char *kind, const struct problem *p)
+{
+    struct history_event e = event_of(a, kind, p);
+    struct tracked *t = find_stuck(all, a, e, p);
+    return t != NULL ? t : find(all, key_of(a, &e));
+}
+
+/* ---- carrying ---- */
+
+static struct evidence_subject subject_of(const struct tracked *t)
+{
+    struct evidence_subject x = { t->code, t->event.object, t->event.topic, t->event.group };
+    if (slice_equal_text(x.object, "partitions"))
+        return (struct evidence_subject){ t->code, slice_of_text(""), t->only_topic, SLICE_NULL };
+    x.object = slice_after(x.object, strlen(problem_row(t->code)->object_kind));
+    (void)slice_take_prefix(&x.object, " ");
+    return x;
+}
+
+static void add_carried(struct problems *ps, const struct tracked *t, struct evidence_gap gap)
+{
+    const struct history_event *e = &t->event;
+    if (!problems_add(ps, t->code, problems_copy(ps, subject_of(t).object), "%s (as of %s; %s)",
+                      problems_copy(ps, e->detail.n > 0 ? e->detail : e->message),
+                      time_text_of(t->began_ms).text, gap.reason))
+        return;
+    if (problem_row(t->code)->is_finding) {
+        if (e->topic.n > 0) problems_set_topic(ps, problems_copy(ps, e->topic));
+        if (e->group.n > 0) problems_set_group(ps, problems_copy(ps, e->group));
+    }
+    if (gap.node.role == NULL)
+        remedy_wait(ps);
+    else if (gap.node.id < 0)
+        remedy_act(ps, REMEDY_START, gap.node, "start the brokers, to learn whether this lasts");
+    else
+        remedy_act(ps, REMEDY_START, gap.node, "correct this, and start %s %d if it does not run",
+                   gap.node.role, gap.node.id);
+}
+
+bool history_problems_carry(struct history_problems *all, const struct cluster_status_response *s,
+                            const char *kind, const struct problem_array *listed,
+                            struct problems *carried)
+{
+    if (all == NULL) return true;
+    bool has_omitted[PROBLEM_CODES + 1] = { false };
+    struct arena a;
+    arena_init(&a, SIZE_MAX);
+    all->statuses++;
+    for (uint32_t i = 0; i < listed->n; i++) {
+        struct tracked *t = find_listed(all, &a, kind, &listed->at[i]);
+        if (t != NULL) t->listed_in = all->statuses;
+        has_omitted[problem_code_of(listed->at[i].code)] |= listed->at[i].omitted > 0;
+    }
+    arena_close(&a);
+    for (struct tracked *t = all->tracked; t != NULL; t = t->hh.next) {
+        if (!t->is_open || t->code == PROBLEM_CODES || !slice_equal_text(t->event.kind, kind) ||
+            t->listed_in == all->statuses || has_omitted[t->code])
+            continue;
+        struct evidence_subject subject = subject_of(t);
+        struct evidence_gap gap = status_evidence_gap(all->controller, s, &subject);
+        t->may_be_cause =
+            gap.is_failure && problem_row(t->code)->severity > PROBLEM_SEVERITY_WARNING;
+        if (gap.reason != NULL) add_carried(carried, t, gap);
+    }
+    return !carried->is_incomplete;
+}
+
+/* ---- sweeping ---- */
+
+/* Whether a degraded partition lacks only replicas of brokers that are stopped for maintenance. */
+static bool is_excused(const struct history_problems *all, const struct cluster_status_partition *p)
+{
+    bool lacks_any = false;
+    for (uint32_t i = 0; i < p->replicas.n; i++) {
+        const struct cluster_status_replica *r = &p->replicas.at[i];
+        char id[16];
+        if (!r->is_lagging && slice_equal_text(r->state, "running")) continue;
+        snprintf(id, sizeof id, "%d", r->broker_id);
+        if (!history_problems_is_open(all, PROBLEM_BROKER_IN_MAINTENANCE, id)) return false;
+        lacks_any = true;
+    }
+    return lacks_any;
+}
+
+static void note_degradation(struct history_problems *all, const struct cluster_status_response *s)
+{
+    for (uint32_t i = 0; i < s->partitions.n && !all->is_degraded_otherwise; i++) {
+        const struct cluster_status_partition *p = &s->partitions.at[i];
+        all->is_degraded_otherwise =
+            p->verdict == CLUSTER_STATUS_VERDICT_BLOCKED && p->leader_broker_id >= 0 &&
+            (!p->is_deleting || p->last_resort != NULL) && !is_excused(all, p);
+    }
+}
+
 static bool is_covered(const struct history_problems *all, const struct tracked *effect)
 {
+    if (effect->code == PROBLEM_PARTITION_DEGRADED)
+        return !all->is_degraded_otherwise && !all->was_degraded_otherwise;
     if (!hold_down_has_cover(effect->code)) return false;
     for (struct tracked *t = all->tracked; t != NULL; t = t->hh.next) {
-        if (!t->is_open || !hold_down_covers(t->code, true, effect->code)) continue;
+        if (!t->is_open || !t->was_reported || !hold_down_covers(t->code, effect->code)) continue;
         bool is_of_same_kind =
             strcmp(problem_row(t->code)->object_kind, problem_row(effect->code)->object_kind) == 0;
         if (is_of_same_kind && !slice_equal(t->event.object, effect->event.object)) continue;
-        bool is_due = hold_down_check(&t->hold, hold_down_time_ms(t->code, NULL), now_ms(all));
-        if (hold_down_covers(t->code, is_due, effect->code)) return true;
+        if (hold_down_check(&t->hold, hold_down_time_ms(t->code, NULL), now_ms(all))) return true;
     }
     return false;
+}
+
+/* Returns the hold-down of that partition if it is due, and otherwise NULL. */
+static const struct hold_down *note_partition(struct history_problems *all, const struct tracked *t,
+                                              struct slice name)
+{
+    struct hold_down first = { .began_ms = now_ms(all), .known_ms = now_ms(all) };
+    bool is_inherited = !all->has_swept && t->is_open;
+    struct hold_down *h =
+        partition_holds_note(&all->partitions, t->code, name, is_inherited ? &t->hold : &first);
+    return h != NULL && hold_down_check(h, hold_down_time_ms(t->code, NULL), now_ms(all)) ? h
+                                                                                          : NULL;
+}
+
+/* The partitions that the status only counts are news whenever their number has doubled. */
+static const struct hold_down *note_partitions(struct history_problems *all,
+                                               const struct tracked *t, const struct problem *p)
+{
+    const struct hold_down *latest = note_partition(all, t, p->object);
+    for (uint64_t n = PROBLEMS_LISTED_PER_CODE; n <= p->omitted; n *= 2) {
+        const struct hold_down *h = note_partition(all, t, slice_of(&n, sizeof n));
+        if (h != NULL && (latest == NULL || h->known_ms > latest->known_ms)) latest = h;
+    }
+    return latest;
+}
+
+static void note_topic(struct tracked *t, const struct problem *p)
+{
+    struct slice topic = p->object;
+    while (topic.n > 0 && topic.at[--topic.n] != '-') continue;
+    if (!t->is_open && t->changed_ms == 0 && t->count == 0)
+        t->only_topic = arena_slice(&t->texts, topic);
+    if (p->omitted > 0 || !slice_equal(t->only_topic, topic)) t->only_topic = SLICE_NULL;
+}
+
+/* An old report is no reason to send anything new, unless it may explain a failure. */
+static bool is_due(struct history_problems *all, struct tracked *t, const struct problem *p)
+{
+    if (!t->was_reported && !t->may_be_cause &&
+        !alerter_has_sent(all->controller->alerter, t->code))
+        return t->hold.is_due;
+    if (!counts_episodes(all, t)) t->hold.earlier_ms = 0;
+    return hold_down_check(&t->hold, hold_down_time_ms(t->code, p->wait), now_ms(all));
 }
 
 static void tell_alerter(struct history_problems *all, struct tracked *t, const struct problem *p)
 {
     struct alerts *alerts = alerter_alerts(all->controller->alerter);
-    t->is_listed = true;
-    if (!t->is_open || !can_alert(t)) return;
-    if (is_covered(all, t)) { /* its hold-down time begins when the cause has ended */
+    if (!can_alert(t)) return;
+    if (t->is_open && is_covered(all, t)) { /* its hold-down time begins when the cause has ended */
         t->hold = (struct hold_down){ 0 };
         hold_down_begin(&t->hold, now_ms(all), now_ms(all));
-    } else if (hold_down_check(&t->hold, hold_down_time_ms(t->code, p->wait), now_ms(all))) {
-        alerts_note_due(alerts, t->code, p, t->hold.known_ms);
-    } else {
-        alerts_note_waiting(alerts, t->code, p);
+        return;
     }
+    bool has_partitions = t->was_reported && slice_equal_text(t->event.object, "partitions");
+    const struct hold_down *partition = has_partitions ? note_partitions(all, t, p) : NULL;
+    if (!t->is_open) return;
+    if (is_due(all, t, p) || partition != NULL)
+        alerts_note_due(alerts, t->code, p, (partition != NULL ? partition : &t->hold)->known_ms);
+    else
+        alerts_note_waiting(alerts, t->code, p);
 }
 
 static void note(struct history_problems *all, const char *kind, const struct problem *p)
@@ -279,61 +446,41 @@ static void note(struct history_problems *all, const char *kind, const struct pr
     struct tracked *t = find_stuck(all, &a, e, p);
     if (t == NULL) t = track(all, &e);
     if (t != NULL) {
+        if (is_shared(kind, p)) note_topic(t, p);
         t->count += 1 + (is_shared(kind, p) ? (size_t)p->omitted : 0);
-        all->lacks_leaders |= t->code == PROBLEM_PARTITION_UNAVAILABLE;
+        t->was_reported = true;
         tell_alerter(all, t, p);
     }
     if (p->omitted > 0) keep_open(all, e.code);
     arena_close(&a);
 }
 
-/* Only a node itself can say that its disk, machine, certificate or bucket has recovered. Such a
- * problem may be why the node is silent, so it also becomes due. */
-static void keep_node(struct history_problems *all, const char *role, int32_t node_id)
+static void note_carried(struct history_problems *all, const struct cluster_status_response *s,
+                         const char *kind, const struct problem_array *listed)
 {
-    char spaced[48], hyphenated[48];
-    snprintf(spaced, sizeof spaced, "node %s %d", role, node_id);
-    snprintf(hyphenated, sizeof hyphenated, "node %s-%d", role, node_id);
-    for (struct tracked *t = all->tracked; t != NULL; t = t->hh.next) {
-        struct slice object = t->event.object;
-        bool is_of_machine = t->code >= PROBLEM_BROKER_DISK_FULL && t->code <= PROBLEM_BROKER_SLOW;
-        if (!t->is_open || t->is_listed || t->code == PROBLEM_NODE_DISPUTED) continue;
-        if (!slice_equal_text(object, hyphenated) &&
-            !slice_equal_text(object, spaced + (is_of_machine ? strlen("node ") : 0)))
-            continue;
+    struct arena a;
+    arena_init(&a, SIZE_MAX);
+    struct problem_array list = { 0 };
+    history_problems_carry(all, s, kind, listed, &(struct problems){ .arena = &a, .list = &list });
+    for (uint32_t i = 0; i < list.n; i++) {
+        struct tracked *t = find_listed(all, &a, kind, &list.at[i]);
+        if (list.at[i].omitted > 0) keep_open(all, list.at[i].code);
+        if (t == NULL) continue;
         t->count++;
-        tell_alerter(all, t, &(struct problem){ .message = t->event.detail });
+        t->was_reported = false;
+        tell_alerter(all, t, &list.at[i]);
     }
+    arena_close(&a);
 }
 
-/* Without a leader, a partition can report neither these problems nor their end. */
-static bool is_reported_by_leaders(enum problem_code code)
+static void note_page(struct history_problems *all, const struct cluster_status_response *s)
 {
-    return (code >= PROBLEM_TRANSACTION_OVERDUE && code <= PROBLEM_DEAD_LETTERS_UNTIERED) ||
-           code == PROBLEM_TIERING_FAILING;
-}
-
-static void keep_silent_nodes(struct history_problems *all, const struct cluster_status_response *s)
-{
-    for (uint32_t i = 0; i < s->brokers.n; i++) {
-        const struct cluster_status_broker *b = &s->brokers.at[i];
-        if (!health_broker_serves(b) && !slice_equal_text(b->state, "removed"))
-            keep_node(all, "broker", b->node_id);
-    }
-    for (uint32_t i = 0; i < s->controllers.n; i++)
-        if (!s->controllers.at[i].is_connected)
-            keep_node(all, "controller", s->controllers.at[i].node_id);
-}
-
-static void note_findings(struct history_problems *all, const struct cluster_status_response *s)
-{
+    note_degradation(all, s);
+    for (uint32_t i = 0; i < s->problems.n; i++) note(all, "problem", &s->problems.at[i]);
+    if (all->next_partition > 0) return;
     for (uint32_t i = 0; i < s->findings.n; i++) note(all, "finding", &s->findings.at[i]);
-    for (struct tracked *t = all->tracked; t != NULL; t = t->hh.next) {
-        if (!t->is_open || t->count > 0) continue;
-        enum problem_code code = problem_code_of(t->event.code);
-        if (!status_knows_finding(all->controller, s, code, t->event.topic, t->event.group))
-            t->count++;
-    }
+    note_carried(all, s, "problem", &s->problems);
+    note_carried(all, s, "finding", &s->findings);
 }
 
 static void record_event(struct history_problems *all, struct history_event *e, int64_t wall_ms)
@@ -382,19 +529,20 @@ static void finish_sweep(struct history_problems *all)
     struct tracked *t, *next;
     HASH_ITER(hh, all->tracked, t, next)
     {
-        bool is_unknown = t->is_open && all->lacks_leaders && is_reported_by_leaders(t->code);
-        bool is_present = t->count > 0 || is_unknown;
+        bool is_present = t->count > 0;
         if (is_present && t->code != PROBLEM_CODES)
             alerts_keep(alerter_alerts(c->alerter), t->code);
         if (is_present != t->is_open && t->changed_ms != 0) record_change(all, t);
         if (is_present && t->hold.is_due) record_continuation(all, t);
         t->changed_ms = is_present != t->is_open ? env_wall_ms(all->controller->env) : 0;
         t->count = 0;
-        t->is_listed = false;
         if (is_dormant(t) && !hold_down_may_continue(&t->hold, now_ms(all))) forget(all, t);
     }
     all->next_partition = 0;
-    all->lacks_leaders = false;
+    all->has_swept = true;
+    all->was_degraded_otherwise = all->is_degraded_otherwise;
+    all->is_degraded_otherwise = false;
+    partition_holds_finish_sweep(&all->partitions, now_ms(all));
     /* The heartbeat of a rehearsal would hide an outage of the real cluster. */
     alerter_finish_sweep(c->alerter, bucket_is_rehearsal(c->node.bucket));
 }
@@ -420,9 +568,7 @@ static void on_page_due(struct env_timer *timer)
     struct arena arena;
     arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
     if (status_page(c, all->next_partition, PAGE_PARTITIONS, &arena, &s)) {
-        for (uint32_t i = 0; i < s.problems.n; i++) note(all, "problem", &s.problems.at[i]);
-        if (all->next_partition == 0) note_findings(all, &s);
-        if (all->next_partition == 0) keep_silent_nodes(all, &s);
+        note_page(all, &s);
         all->next_partition = s.next_partition;
         if (s.next_partition < 0) finish_sweep(all);
     }
@@ -435,13 +581,17 @@ void history_problems_date(const struct history_problems *all, const char *kind,
     struct arena a;
     arena_init(&a, SIZE_MAX);
     for (uint32_t i = 0; all != NULL && i < list->n; i++) {
-        struct history_event e = event_of(&a, kind, &list->at[i]);
-        const struct tracked *t = find_stuck(all, &a, e, &list->at[i]);
-        if (t == NULL) t = find(all, key_of(&a, &e));
+        struct problem *p = &list->at[i];
+        const struct tracked *t = find_listed(all, &a, kind, p);
         if (t == NULL) continue;
-        list->at[i].since_ms = t->is_open ? t->began_ms : t->changed_ms;
-        if (t->hold.is_due && can_alert(t))
-            list->at[i].due_urgency = problem_alerting_of(t->code).urgency;
+        const struct hold_down *h = t->is_open && can_alert(t) && is_shared(kind, p)
+                                        ? partition_holds_find(&all->partitions, t->code, p->object)
+                                        : NULL;
+        p->since_ms = t->is_open ? t->began_ms : t->changed_ms;
+        if (h != NULL && h->began_ms > t->hold.began_ms)
+            p->since_ms = env_wall_ms(all->controller->env) - (now_ms(all) - h->began_ms);
+        if ((t->hold.is_due || (h != NULL && h->is_due)) && can_alert(t))
+            p->due_urgency = problem_alerting_of(t->code).urgency;
     }
     arena_close(&a);
 }
@@ -462,5 +612,6 @@ void history_problems_free(struct history_problems *all)
     alerter_follow(all->controller->alerter);
     struct tracked *t, *next;
     HASH_ITER(hh, all->tracked, t, next) forget(all, t);
+    partition_holds_close(&all->partitions);
     free(all);
 }

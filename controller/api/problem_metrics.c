@@ -12,6 +12,7 @@
 #include "common/base/assert.h"
 #include "common/base/metrics.h"
 #include "common/health/problems.h"
+#include "controller/api/history_collector.h"
 #include "controller/api/status.h"
 #include "controller/notify/alerter.h"
 
@@ -46,7 +47,9 @@ static bool count_page(struct controller *c, int32_t *partition, struct problem_
     struct arena arena;
     struct cluster_status_response s;
     arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
-    bool is_known = status_page(c, *partition, PAGE_PARTITIONS, &arena, &s);
+    bool is_known =
+        status_page(c, *partition, PAGE_PARTITIONS, &arena, &s) &&
+        (*partition > 0 || history_collector_carry(c->history_collector, NULL, &arena, &s));
     if (is_known) {
         count_list(&s.problems, counts);
         count_list(&s.findings, counts);

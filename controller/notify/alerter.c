@@ -72,7 +72,7 @@ static const char *event_message(enum problem_code code, enum outcome outcome,
     return out;
 }
 
-/* The class is that of settings, because flapping problems can fill their own within minutes. */
+/* The history never drops the latest event with each message; see history_set.c. */
 static void record(const struct channel *c, enum outcome outcome)
 {
     char message[128];
@@ -201,6 +201,23 @@ const char *alerter_failure(struct alerter *a)
                 a->file != NULL ? "its earlier contents apply" : "nothing is sent",
                 a->file_error.text);
     return a->failure.text;
+}
+
+bool alerter_has_sent(const struct alerter *a, enum problem_code code)
+{
+    for (const struct channel *c = a->channels; c < a->channels + a->channels_n; c++)
+        if (c->outbox.of[code].is_open) return true;
+    return false;
+}
+
+uint64_t alerter_digest(const struct alerter *a)
+{
+    uint64_t digest = 0;
+    if (a->file == NULL && a->path[0] != '\0') return ALERTER_DIGEST_UNKNOWN;
+    if (a->file == NULL || (a->file->receivers_n == 0 && a->file->heartbeat.url == NULL))
+        return ALERTER_DIGEST_NO_RECEIVERS;
+    for (size_t i = 0; i < sizeof digest; i++) digest = digest << 8 | a->file->digest[i];
+    return digest;
 }
 
 /* ---- the receivers ---- */

@@ -28,6 +28,12 @@ struct alerts *alerter_alerts(struct alerter *a);
 void alerter_finish_sweep(struct alerter *a, bool is_muted);
 /* The message of notifications_failing, or "". It is valid until the next call. */
 const char *alerter_failure(struct alerter *a);
+/* Whether some receiver has this alert open. */
+bool alerter_has_sent(const struct alerter *a, enum problem_code code);
+
+/* Controllers that would send the same have the same digest. */
+enum { ALERTER_DIGEST_UNKNOWN = 0, ALERTER_DIGEST_NO_RECEIVERS = 1 };
+uint64_t alerter_digest(const struct alerter *a);
 
 /* Tests share the threads for HTTP with the alerts, so only ALERTER_TESTS_MAX run at once. */
 bool alerter_admit_test(struct alerter *a);

@@ -6,17 +6,15 @@
 /* The table's times for findings about lag are meant for the default limit, or a higher one. */
 enum { USUAL_LAG_LIMIT_MS = 15 * MINUTE_MS };
 
-/* Unless it is planned, a cause is at least as urgent as its effect, and is due sooner. */
+/* A cause is at least as urgent as its effect, and is due sooner. */
 static const struct cover {
     enum problem_code cause, effect;
-    bool is_planned; /* it covers the effect before it is due */
 } covers[] = {
-    { PROBLEM_BUCKET_FAILING, PROBLEM_BACKUP_LATE, .is_planned = false },
-    { PROBLEM_BUCKET_FAILING, PROBLEM_TIERING_FAILING, .is_planned = false },
-    { PROBLEM_BUCKET_FENCED, PROBLEM_BACKUP_LATE, .is_planned = false },
-    { PROBLEM_BUCKET_FENCED, PROBLEM_TIERING_FAILING, .is_planned = false },
-    { PROBLEM_MIRROR_BEHIND, PROBLEM_MIRROR_SOURCE_UNREADABLE, .is_planned = false },
-    { PROBLEM_BROKER_IN_MAINTENANCE, PROBLEM_PARTITION_DEGRADED, .is_planned = true },
+    { PROBLEM_BUCKET_FAILING, PROBLEM_BACKUP_LATE },
+    { PROBLEM_BUCKET_FAILING, PROBLEM_TIERING_FAILING },
+    { PROBLEM_BUCKET_FENCED, PROBLEM_BACKUP_LATE },
+    { PROBLEM_BUCKET_FENCED, PROBLEM_TIERING_FAILING },
+    { PROBLEM_MIRROR_BEHIND, PROBLEM_MIRROR_SOURCE_UNREADABLE },
 };
 #define COVERS_END (covers + sizeof covers / sizeof *covers)
 
@@ -28,9 +26,13 @@ int64_t hold_down_time_ms(enum problem_code code, const struct wait_facts *wait)
     if (code == FINDING_GROUP_FALLING_BEHIND && wait->cause != WAIT_READING)
         code = FINDING_GROUP_STUCK;
     int64_t time_ms = (int64_t)problem_alerting_of(code).hold_down_minutes * MINUTE_MS;
-    if (wait->loses_records_in_ms >= 0 && wait->loses_records_in_ms <= 2 * time_ms) return 0;
-    return wait->limit_ms < USUAL_LAG_LIMIT_MS ? time_ms * wait->limit_ms / USUAL_LAG_LIMIT_MS
-                                               : time_ms;
+    bool may_lose = wait->loses_records_in_ms >= 0 && wait->loses_records_in_ms <= 2 * time_ms;
+    if (wait->limit_ms < USUAL_LAG_LIMIT_MS)
+        time_ms = time_ms * wait->limit_ms / USUAL_LAG_LIMIT_MS;
+    /* A group that has drifted past its limit has been listed for its whole excess, and so is due at
+     * once. One that was reset to old records begins with a large excess, and gets time to start. */
+    int64_t half_excess_ms = (wait->waited_ms - wait->limit_ms) / 2;
+    return may_lose && half_excess_ms < time_ms ? half_excess_ms : time_ms;
 }
 
 bool hold_down_may_continue(const struct hold_down *h, int64_t now_ms)
@@ -61,10 +63,10 @@ bool hold_down_check(struct hold_down *h, int64_t time_ms, int64_t now_ms)
     return h->is_due;
 }
 
-bool hold_down_covers(enum problem_code cause, bool is_cause_due, enum problem_code effect)
+bool hold_down_covers(enum problem_code cause, enum problem_code effect)
 {
     for (const struct cover *c = covers; c < COVERS_END; c++)
-        if (c->cause == cause && c->effect == effect) return is_cause_due || c->is_planned;
+        if (c->cause == cause && c->effect == effect) return true;
     return false;
 }
 

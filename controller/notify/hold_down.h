@@ -27,8 +27,8 @@ bool hold_down_may_continue(const struct hold_down *h, int64_t now_ms);
 /* Returns whether the running episode is due. It then stays due. */
 bool hold_down_check(struct hold_down *h, int64_t time_ms, int64_t now_ms);
 
-/* Whether the alert of `cause` stands for that of `effect`, which then waits. */
-bool hold_down_covers(enum problem_code cause, bool is_cause_due, enum problem_code effect);
+/* Whether the alert of `cause`, once due, stands for that of `effect`, which then waits. */
+bool hold_down_covers(enum problem_code cause, enum problem_code effect);
 bool hold_down_has_cover(enum problem_code effect);
 
 #endif

@@ -154,6 +154,16 @@ static bool is_conclusive(const struct probe *p)
     return proofs > (l->published == l->n ? 1 : 0);
 }
 
+static bool has_expired_certificate(struct problems *ps, int32_t broker)
+{
+    const char *name = problems_text(ps, "broker-%d", broker);
+    for (uint32_t i = 0; i < ps->list->n; i++)
+        if (problem_code_of(ps->list->at[i].code) == PROBLEM_CERTIFICATE_EXPIRED &&
+            slice_equal_text(ps->list->at[i].object, name))
+            return true;
+    return false;
+}
+
 static void add_unreachable(struct problems *ps, const struct probe *p, const char *name)
 {
     int32_t broker = p->request.node_id;
@@ -161,6 +171,12 @@ static void add_unreachable(struct problems *ps, const struct probe *p, const ch
                       "broker %d cannot be reached on listener %s: %s", broker, name,
                       p->call.err.text))
         return;
+    /* The broker has accepted the connection, so the address and the firewall are not at fault. */
+    if (p->outcome == OUTCOME_CLOSED && has_expired_certificate(ps, broker)) {
+        remedy_act(ps, REMEDY_REPAIR, REMEDY_BROKER(broker),
+                   "renew the certificate of broker %d that certificate_expired names", broker);
+        return;
+    }
     remedy_act(ps, REMEDY_REPAIR, REMEDY_BROKER(broker),
                "open the firewall or repair the proxy in front of broker %d", broker);
     remedy_act(ps, REMEDY_RECONFIGURE, REMEDY_BROKER(broker), "correct its listeners.%s.advertised",

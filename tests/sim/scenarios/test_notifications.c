@@ -3,12 +3,14 @@
  * Reach     A due alert reaches every working receiver. It is repeated only by a leader whose
  *           predecessor died within SPREAD_MS of sending it.
  * Evidence  Nothing closes for lack of evidence.
+ * Agreement The status lists every open problem. Each scene ends with this check, for all codes.
  * Calm      Restarting replicated nodes in turn, within ten minutes each, pages no one.
  * Apart     No receiver delays another.
  * Secrecy   No secret appears in a log, an event, the status or an error. */
 #include "tests/lib/c/test.h"
 
 #include "common/history/history.h"
+#include "controller/api/history_collector.h"
 #include "controller/context/context.h"
 #include "tests/sim/cluster/restore_story.h"
 #include "tests/sim/cluster/sim_operator.h"
@@ -75,8 +77,27 @@ static void check_secrecy(void)
     INVARIANT("Secrecy", strstr(op.error, SIM_NOTIFY_SECRET) == NULL);
 }
 
+static bool has_open_problem(enum problem_code code)
+{
+    return history_collector_has_open(flotilla_controller(f, flotilla_leader(f))->history_collector,
+                                      code, NULL);
+}
+
+/* A problem that has just ended is open for two more sweeps. */
+static void check_agreement(void)
+{
+    EVENTUALLY(flotilla_leader(f) != 0);
+    for (enum problem_code code = 0; code < PROBLEM_CODES; code++) {
+        const char *listed = arena_printf(&arena, "\"code\": \"%s\"", problem_row(code)->code);
+        if (!has_open_problem(code) || mentions("cluster status --no-probe", listed)) continue;
+        flotilla_run(f, 15000);
+        if (has_open_problem(code)) fail_msg("Agreement: the status lacks %s", listed);
+    }
+}
+
 static void end_scene(void)
 {
+    check_agreement();
     check_secrecy();
     served_cluster_free(HERE);
     HERE->f = NULL;
@@ -87,6 +108,12 @@ static void fill_disk(int node)
 {
     struct sim_disk *d = flotilla_disk(f, node);
     sim_disk_set_others(d, sim_disk_options(d)->size_bytes - sim_disk_used(d) - KIB(500));
+}
+
+static void restart_controller(void)
+{
+    flotilla_stop(f, CONTROLLER(1));
+    flotilla_start(f, CONTROLLER(1));
 }
 
 static void replace_leader(void)
@@ -236,9 +263,53 @@ TEST(a_broker_in_a_crash_loop_pages_once)
     begin_scene(1, 1);
     flap(BROKER(2), /* crashes */ true, 9);
     INVARIANT("Reach", PAGER->alerts[PROBLEM_NODE_RESTARTING].opens == 1 && CHAT->requests == 1);
-    assert_non_null(strstr(PAGER->body, "broker 2 has crashed or been killed 4 times"));
+    assert_non_null(strstr(PAGER->body, "broker 2 has crashed or been restarted 4 times"));
     assert_true(operator_sees(&op, PROBLEM_NODE_RESTARTING));
     WITHIN("Reach", 26 * MINUTE, !PAGER->alerts[PROBLEM_NODE_RESTARTING].is_open);
+    end_scene();
+}
+
+TEST(a_crash_loop_with_the_back_off_of_kubernetes_pages_once)
+{
+    static const int pauses_s[] = { 10, 20, 40, 80, 160, 300, 300 };
+    begin_scene(1, 1);
+    for (size_t i = 0; i < sizeof pauses_s / sizeof *pauses_s; i++) {
+        flotilla_kill(f, BROKER(2), SIM_KILL);
+        flotilla_run(f, (uint64_t)pauses_s[i] * 1000 + 10000);
+        flotilla_start(f, BROKER(2));
+        flotilla_run(f, 20000);
+    }
+    INVARIANT("Reach", PAGER->alerts[PROBLEM_NODE_RESTARTING].opens == 1 && PAGER->requests == 1);
+    end_scene();
+}
+
+TEST(a_loop_of_clean_restarts_pages_for_the_node_and_for_its_only_replica)
+{
+    begin_scene(1, 1);
+    assert_int_equal(operator_runs(&op, "topic create scratch --place 2 --wait"), 0);
+    for (int i = 0; i < 10; i++) {
+        flotilla_stop(f, BROKER(2));
+        flotilla_run(f, 20000);
+        flotilla_start(f, BROKER(2));
+        flotilla_run(f, 20000);
+    }
+    WITHIN("Reach", NOTICE_MS, PAGER->alerts[PROBLEM_NODE_RESTARTING].is_open);
+    INVARIANT("Reach", PAGER->alerts[PROBLEM_PARTITION_UNAVAILABLE].opens == 1);
+    end_scene();
+}
+
+TEST(an_unavailable_scratch_topic_does_not_hide_a_later_outage)
+{
+    begin_scene(1, 1);
+    const struct sim_alert *paged = &PAGER->alerts[PROBLEM_PARTITION_UNAVAILABLE];
+    assert_int_equal(operator_runs(&op, "topic create scratch --place 3 --wait"), 0);
+    flotilla_kill(f, BROKER(3), SIM_KILL);
+    WITHIN("Reach", MINUTE + NOTICE_MS, paged->is_open);
+    flotilla_run(f, 16 * MINUTE);
+    INVARIANT("Reach", paged->opens == 1);
+    flotilla_kill(f, BROKER(2), SIM_KILL);
+    WITHIN("Reach", MINUTE + NOTICE_MS, paged->opens == 2);
+    assert_non_null(strstr(PAGER->body, "orders-0"));
     end_scene();
 }
 
@@ -258,11 +329,38 @@ TEST(a_broker_that_is_stopped_for_maintenance_sends_nothing_until_the_mode_ends)
     begin_scene(1, 1);
     assert_int_equal(operator_runs(&op, "broker maintenance 3 --wait"), 0);
     flotilla_stop(f, BROKER(3));
+    flotilla_run(f, MINUTE);
+    restart_controller();
     flotilla_run(f, 17 * MINUTE);
     assert_true(operator_sees(&op, PROBLEM_BROKER_IN_MAINTENANCE));
     INVARIANT("Calm", CHAT->requests == 0);
     assert_int_equal(operator_runs(&op, "broker maintenance 3 --off"), 0);
     WITHIN("Reach", 10 * MINUTE + NOTICE_MS, PAGER->alerts[PROBLEM_BROKER_OFFLINE].is_open);
+    end_scene();
+}
+
+TEST(a_crash_pages_although_the_maintenance_mode_was_left_on)
+{
+    begin_scene(1, 1);
+    assert_int_equal(operator_runs(&op, "broker maintenance 3 --wait"), 0);
+    flap(BROKER(3), /* crashes */ false, 1);
+    flotilla_kill(f, BROKER(3), SIM_KILL);
+    flotilla_run(f, MINUTE);
+    restart_controller();
+    WITHIN("Reach", 9 * MINUTE + NOTICE_MS, PAGER->alerts[PROBLEM_BROKER_OFFLINE].is_open);
+    end_scene();
+}
+
+TEST(maintenance_does_not_excuse_the_partitions_of_another_broker)
+{
+    struct flotilla_opts opts = { .controllers = 1, .brokers = 4 };
+    sim_receivers_configure(&opts);
+    begin_with(1, opts);
+    assert_int_equal(operator_runs(&op, "topic create other --place 1,2,4 --wait"), 0);
+    assert_int_equal(operator_runs(&op, "broker maintenance 3 --wait"), 0);
+    flotilla_stop(f, BROKER(3));
+    flotilla_kill(f, BROKER(4), SIM_KILL);
+    WITHIN("Reach", 15 * MINUTE + NOTICE_MS, CHAT->alerts[PROBLEM_PARTITION_DEGRADED].is_open);
     end_scene();
 }
 
@@ -296,6 +394,10 @@ TEST(a_certificate_that_disconnects_the_brokers_stays_listed_and_pages)
     assert_false(mentions("cluster status", "on a new, empty one"));
     WITHIN("Reach", 2 * MINUTE, PAGER->alerts[PROBLEM_NO_ACTIVE_BROKER].is_open);
     assert_non_null(strstr(PAGER->body, "no broker is active; broker 1: the certificate"));
+    restart_controller();
+    flotilla_run(f, MINUTE);
+    INVARIANT("Agreement", operator_sees(&op, PROBLEM_CERTIFICATE_EXPIRED));
+    assert_false(mentions("cluster status", "on a new, empty one"));
     end_scene();
 }
 
@@ -346,6 +448,110 @@ TEST(a_revoked_key_of_the_bucket_is_one_ticket)
     restore_story_end(NULL);
 }
 
+TEST(the_last_warning_of_a_stopped_broker_is_listed_but_sends_nothing)
+{
+    bucket = sim_bucket_new(1);
+    struct flotilla_opts opts = story_options(1, NODES);
+    sim_receivers_configure(&opts);
+    begin_with(1, opts);
+    create_tiered("events", "delete");
+    flotilla_run(f, 20000);
+    intercept(reject_all, NULL);
+    assert_int_equal(blocking_produce_values(HERE->client, "events", 0, 0, 1), 0);
+    int leader = flotilla_partition_leader(f, "events", 0);
+    const char *name = arena_printf(&arena, "tiered storage on broker %d", leader);
+    WITHIN("set-up", 3 * MINUTE, mentions("cluster events", name));
+    flotilla_stop(f, BROKER(leader));
+    intercept(NULL, NULL);
+    flotilla_run(f, 7 * MINUTE);
+    INVARIANT("Agreement", mentions("cluster status", name));
+    INVARIANT("Calm", CHAT->requests == 0);
+    restore_story_end(NULL);
+}
+
+/* Puts a problem with this code into the history, about something that the next test silences.
+ * Returns false for a code that names no node, topic or group. */
+static bool plant_problem(enum problem_code code, int controller)
+{
+    const struct problem_row *row = problem_row(code);
+    const char *const objects[][2] = {
+        { "broker", "broker 2" },
+        { "node", code % 2 == 0 ? "node broker 2" : "node broker-2" },
+        { "listener", "listener broker-2/kafka" },
+        { "controller", arena_printf(&arena, "controller %d", controller) },
+        { "partition", row->is_finding ? "partition orders-0" : "partitions" },
+        { "topic", "topic orders" },
+        { "group", "group billing" },
+    };
+    struct controller *c = flotilla_controller(f, flotilla_leader(f));
+    for (size_t i = 0; i < sizeof objects / sizeof *objects; i++) {
+        if (strcmp(objects[i][0], row->object_kind) != 0) continue;
+        struct history_event e = {
+            .kind = slice_of_text(row->is_finding ? "finding" : "problem"),
+            .code = slice_of_text(row->code),
+            .object = slice_of_text(objects[i][1]),
+            .message = slice_of_text(row->code),
+            .topic = strstr(objects[i][1], "orders") ? slice_of_text("orders") : SLICE_NULL,
+            .group = strstr(objects[i][1], "billing") ? slice_of_text("billing") : SLICE_NULL,
+        };
+        history_record(c->history, (struct history_entry){ .time_ms = env_wall_ms(c->env),
+                                                           .entry_class = HISTORY_CLASS_HEALTH,
+                                                           .event = &e });
+        return true;
+    }
+    if (strstr("cluster address mirror client", row->object_kind) == NULL)
+        fail_msg("status_evidence.c has no rule for the object kind %s", row->object_kind);
+    return false;
+}
+
+TEST(no_code_ends_while_what_it_names_is_silent_and_each_ends_when_that_reports)
+{
+    static const char seen_by_leader[] =
+        "controller_offline controller_data_lost controller_not_in_sync controller_not_member "
+        "controller_outdated broker_offline broker_in_maintenance broker_unreported "
+        "broker_data_lost broker_rejected broker_outdated node_restarting node_disputed "
+        "partition_unavailable partition_degraded partition_changing partition_shares_machine "
+        "partition_quorum_exposed topic_not_adopted topic_schema_missing";
+    bool is_planted[PROBLEM_CODES];
+    begin_scene(1, NODES);
+    assert_int_equal(operator_runs(&op, "group reset billing orders --to beginning --yes"), 0);
+    int leader = flotilla_leader(f), follower = leader % NODES + 1;
+    const int silent[] = { BROKER(1), BROKER(2), CONTROLLER(follower) };
+    for (size_t i = 0; i < 3; i++) flotilla_kill(f, silent[i], SIM_KILL);
+    for (enum problem_code code = 0; code < PROBLEM_CODES; code++)
+        is_planted[code] = strstr(seen_by_leader, problem_row(code)->code) == NULL &&
+                           plant_problem(code, follower);
+    flotilla_run(f, SPREAD_MS);
+    flotilla_stop(f, CONTROLLER(leader));
+    flotilla_start(f, CONTROLLER(leader));
+    flotilla_run(f, 2 * MINUTE);
+    for (enum problem_code code = 0; code < PROBLEM_CODES; code++)
+        if (is_planted[code] && !has_open_problem(code))
+            fail_msg("Evidence: %s has ended", problem_row(code)->code);
+    check_agreement();
+
+    for (size_t i = 0; i < 3; i++) flotilla_start(f, silent[i]);
+    flotilla_run(f, 2 * MINUTE);
+    for (enum problem_code code = 0; code < PROBLEM_CODES; code++)
+        if (has_open_problem(code)) fail_msg("Reach: %s has not ended", problem_row(code)->code);
+    end_scene();
+}
+
+TEST(a_deleted_topic_ends_its_finding_although_it_has_no_leader)
+{
+    begin_scene(1, 1);
+    assert_int_equal(operator_runs(&op, "topic create scratch --place 3 --wait"), 0);
+    assert_int_equal(operator_runs(&op, "topic config scratch --set flotilla.silence.limit.ms=1m"),
+                     0);
+    WITHIN("set-up", MINUTE + NOTICE_MS, has_open_problem(FINDING_TOPIC_SILENT));
+    flotilla_kill(f, BROKER(3), SIM_KILL);
+    flotilla_run(f, MINUTE);
+    INVARIANT("Agreement", mentions("cluster status --findings", "a partition has no leader"));
+    assert_int_equal(operator_runs(&op, "topic delete scratch --force --yes"), 0);
+    WITHIN("Reach", NOTICE_MS, !has_open_problem(FINDING_TOPIC_SILENT));
+    end_scene();
+}
+
 TEST(a_silent_topic_stays_open_while_it_has_no_leader)
 {
     begin_scene(1, 1);
@@ -379,15 +585,10 @@ static void flood_history(void)
                                .object = slice_of_text(""),
                                .message = slice_of(filler, sizeof filler) };
     for (size_t bytes = 0; bytes <= HISTORY_EVENT_BYTES_MAX; bytes += sizeof filler)
-        history_record(c->history, (struct history_entry){ .time_ms = env_wall_ms(c->env),
-                                                           .entry_class = HISTORY_CLASS_HEALTH,
-                                                           .event = &e });
-}
-
-static void restart_controller(void)
-{
-    flotilla_stop(f, CONTROLLER(1));
-    flotilla_start(f, CONTROLLER(1));
+        for (enum history_class k = HISTORY_CLASS_HEALTH; k <= HISTORY_CLASS_CHANGE; k++)
+            history_record(c->history, (struct history_entry){ .time_ms = env_wall_ms(c->env),
+                                                               .entry_class = k,
+                                                               .event = &e });
 }
 
 TEST(a_pager_that_has_missed_a_short_alert_is_failing_until_a_delivery)
@@ -540,6 +741,41 @@ TEST(the_unusable_file_of_a_follower_is_reported_before_it_leads)
     put_file(CONTROLLER(follower), SIM_NOTIFY_FILE);
     flotilla_run(f, NOTICE_MS);
     assert_false(operator_sees(&op, PROBLEM_NOTIFICATIONS_FAILING));
+    end_scene();
+}
+
+TEST(a_controller_without_the_option_is_reported_whichever_controller_leads)
+{
+    static const char *const without_file[] = { "notify.file=", NULL };
+    begin_scene(1, NODES);
+    int follower = flotilla_leader(f) % NODES + 1;
+    flotilla_stop(f, CONTROLLER(follower));
+    flotilla_reconfigure(f, CONTROLLER(follower), without_file);
+    flotilla_start(f, CONTROLLER(follower));
+    WITHIN("Reach", 10 * MINUTE + NOTICE_MS, CHAT->alerts[PROBLEM_NOTIFICATIONS_FAILING].is_open);
+    assert_non_null(strstr(CHAT->body, "notify.file is not set"));
+    for (int i = 0; i < 20 && flotilla_leader(f) != follower; i++) {
+        replace_leader();
+        flotilla_run(f, NOTICE_MS);
+        INVARIANT("Evidence", operator_sees(&op, PROBLEM_NOTIFICATIONS_FAILING));
+    }
+    assert_true(mentions("cluster status", "the present leader has no receivers"));
+    end_scene();
+}
+
+TEST(a_file_is_rolled_out_without_a_warning_unless_a_controller_is_left_out)
+{
+    begin_scene(1, NODES);
+    for (int n = 1; n < NODES; n++) {
+        put_file(CONTROLLER(n), "name: other\n" SIM_NOTIFY_FILE);
+        flotilla_run(f, 4 * MINUTE);
+    }
+    INVARIANT("Calm", !mentions("cluster events", "notifications_failing"));
+    WITHIN("Reach", MINUTE + NOTICE_MS, has_open_problem(PROBLEM_NOTIFICATIONS_FAILING));
+    assert_true(mentions("cluster status", "differs from that of the present leader"));
+    check_secrecy();
+    put_file(CONTROLLER(NODES), "name: other\n" SIM_NOTIFY_FILE);
+    WITHIN("Reach", NOTICE_MS, !has_open_problem(PROBLEM_NOTIFICATIONS_FAILING));
     end_scene();
 }
 

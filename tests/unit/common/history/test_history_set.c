@@ -73,6 +73,33 @@ TEST(any_corrupt_byte_costs_one_entry_and_a_torn_end_only_the_rest)
     buf_unref(frames);
 }
 
+static void add_delivery(const char *message, int64_t time_ms)
+{
+    struct history_event event = { .kind = slice_of_text("alert"),
+                                   .message = slice_of_text(message) };
+    history_set_add(set,
+                    &(struct history_entry){ time_ms, 0, HISTORY_CLASS_SETTING, .event = &event });
+}
+
+static void count_first_delivery(void *n, const struct history_entry *entry)
+{
+    *(size_t *)n += slice_equal_text(entry->event->message, "topic_silent sent to chat");
+}
+
+TEST(the_latest_delivery_survives_floods_of_settings_and_of_other_deliveries)
+{
+    size_t kept = 0;
+    add_delivery("topic_silent sent to chat", 1);
+    for (int i = 2; i < 16000; i++) {
+        add_event(HISTORY_CLASS_SETTING, i);
+        add_delivery("group_blocked_by_transaction sent to a receiver with a long name", i);
+    }
+    history_set_each(set, HISTORY_CLASS_SETTING, 0, count_first_delivery, &kept);
+    assert_int_equal(kept, 1);
+    assert_in_range(history_set_bytes(set), 2 * HISTORY_EVENT_BYTES_MAX - 400,
+                    2 * HISTORY_EVENT_BYTES_MAX);
+}
+
 TEST(a_flood_of_changes_is_bounded_and_admitted_and_spares_other_classes)
 {
     add_event(HISTORY_CLASS_HEALTH, 1);

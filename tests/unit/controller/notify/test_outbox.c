@@ -163,7 +163,7 @@ TEST(every_text_is_within_its_limit_and_has_its_whole_remedy)
 
 static int64_t hold_down_s(enum wait_cause cause, int limit_minutes, int loss_minutes)
 {
-    struct wait_facts wait = { .waited_ms = INT32_MAX,
+    struct wait_facts wait = { .waited_ms = (int64_t)limit_minutes * MINUTE_MS + 1,
                                .limit_ms = (int64_t)limit_minutes * MINUTE_MS,
                                .cause = (uint8_t)cause,
                                .loses_records_in_ms = (int64_t)loss_minutes * MINUTE_MS };
@@ -176,6 +176,15 @@ TEST(a_lagging_group_is_due_sooner_without_a_member_with_a_low_limit_or_before_a
     assert_int_equal(hold_down_s(WAIT_NO_MEMBER, 60, 600), 5 * 60);
     assert_int_equal(hold_down_s(WAIT_NO_MEMBER, 1, -1), 20);
     assert_int_equal(hold_down_s(WAIT_NO_MEMBER, 15, 5), 0);
+}
+
+TEST(a_group_that_was_reset_to_records_that_expire_has_time_to_start)
+{
+    struct wait_facts wait = { .waited_ms = 15 * MINUTE_MS,
+                               .limit_ms = 15 * MINUTE_MS / 2,
+                               .cause = WAIT_NO_MEMBER,
+                               .loses_records_in_ms = 0 };
+    assert_int_equal(hold_down_time_ms(FINDING_GROUP_FALLING_BEHIND, &wait), 150000);
 }
 
 TEST(episodes_add_up_from_the_fourth_until_five_quiet_minutes)
