@@ -227,6 +227,7 @@ TEST(a_queue_finding_ends_only_when_the_brokers_have_looked)
 {
     verdict = STUCK;
     start(5, 1);
+    create(k, "billing", 3, 3); /* broker 1 leads one partition */
     flotilla_broker(f, 1)->agent->opts.add_to_heartbeat = report_verdict;
     flotilla_run(f, MINUTE_MS);
     verdict = NOT_LOOKED;
