@@ -461,8 +461,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
                    "records no longer expire.",
         .remedy = "For an SQS queue, run `flotilla queue config QUEUE --retention never`. For another "
                   "topic, raise the retention, or set `flotilla.queue.retention=true` and unset "
-                  "`flotilla.queue.period.ms`. For a subscription, end its wait, or raise the "
-                  "topic's retention.",
+                  "`flotilla.queue.period.ms`. For a subscription, end its wait.",
         .page = "reference/queue-retention.md",
     },
     [PROBLEM_QUEUE_RECORDS_EXHAUSTED] = {
