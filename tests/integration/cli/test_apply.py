@@ -7,6 +7,7 @@ import time
 import pytest
 from cluster import ACCEPTS_ACLS, TestCluster, eventually
 from confluent_kafka import Producer
+from servers.builtin_registry import registry_of, with_registry
 from servers.secure_cluster import SecureCluster
 from terminal import Terminal
 
@@ -358,3 +359,15 @@ def test_one_pipeline_serves_a_standby_and_applies_in_full_after_a_failover(star
     eventually("the end of the mirror", lambda: west.ask("diff", path)["skipped"] == [])
     west.flotilla("apply", path)
     assert "refunds" in topics(west) and len(west.ask("acl", "list")) == 3
+
+
+def test_a_standby_passes_the_check_once_it_has_copied_every_kind(tmp_path, file):
+    east, west = (with_registry(TestCluster(tmp_path / name, 1, 1, [*SMALL, ACCEPTS_ACLS])) for name in ("e", "w"))
+    with east, west:
+        path = file(SHOP)
+        east.flotilla("apply", path, "--wait")
+        west.flotilla("mirror", "create", "east", east.bootstrap, "--standby", "--source-registry",
+                      registry_of(east).url, "--wait", "--timeout", "90s")
+        eventually("the copies", lambda: west.ask("diff", path, "--prune")["mismatches"] == [], 90, pause=1)
+        west.flotilla("apply", path, "--prune")
+        assert "= queue shop-jobs is left to mirror east" in west.flotilla("diff", path, "--prune", "--check")
