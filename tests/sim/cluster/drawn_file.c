@@ -186,7 +186,9 @@ static void draw_acls_of(struct drawing *d, size_t user)
 {
     const char *principal = drawn_principals[user];
     int at = (int)rng_below(d->rng, 3);
-    bool is_wide = draws(d, 60), is_owned = draws(d, 60), is_all = draws(d, 40);
+    bool has_foreign_allow = strcmp(principal, "reports") == 0; /* from another team's file */
+    bool is_wide = draws(d, has_foreign_allow ? 10 : 70), is_owned = draws(d, 60),
+         is_all = draws(d, 40);
     if (is_wide) {
         text_add(&d->text, "  - {principal: \"%s\", operation: [%s], topic: %s}\n", principal,
                  is_all ? "all" : "read", is_owned ? "[shop.], prefixed: true" : "['*']");
@@ -195,7 +197,7 @@ static void draw_acls_of(struct drawing *d, size_t user)
         d->file.allowed |= requests_of(user, -1, true, is_all);
     }
     is_all = draws(d, 40);
-    if (draws(d, is_wide ? 80 : 20)) {
+    if (draws(d, is_wide || has_foreign_allow ? 80 : 20)) {
         text_add(&d->text, "  - {principal: \"User:%s\", deny: true, operation: %s, topic: %s}\n",
                  principal, is_all ? "all" : "read", drawn_acl_topics[at]);
         expect_acl(d, "Deny", principal, is_all ? "All" : "Read", "literal", drawn_acl_topics[at]);
