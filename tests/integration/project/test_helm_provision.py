@@ -150,6 +150,16 @@ def test_a_dropped_subscription_fails_each_release_until_it_is_accepted(releases
     assert "groups" not in exported and "77777" not in str(exported)
 
 
+def test_a_release_revokes_and_denies_while_a_topic_is_being_migrated(releases, start_cluster):
+    source = start_cluster(controllers=1, brokers=1)
+    source.flotilla("topic", "create", "legacy.log", "--wait")
+    releases.install(acls=[reader("billing", "*")])
+    releases.flotilla("migrate", source.bootstrap, "--topic", "legacy.*", "--exclude-topic", "_schemas", "--no-promote",
+                      "--timeout", "90s")
+    releases.install(acls=[{"principal": "intern", "deny": True, "operations": ["all"], "topics": ["*"]}])
+    assert releases.principals() == {"intern"}
+
+
 def helm_record(chart, status, **values):
     """The part of Helm's Secret that the hook reads, escaped as Go does it."""
     hooks = [{"name": yaml.safe_load(text)["metadata"]["name"], "kind": "Job", "manifest": text}
