@@ -31,21 +31,28 @@ static bool add_finding(const struct mirror_watch *w, const struct mirror_item *
     return !slice_is_null(kept.detail);
 }
 
-/* An item that is not copied has its own finding, and delays no other unless it is the source. */
+/* An item that is not copied has its own finding, and delays no other unless it is the source. Such a
+ * topic does explain the age of a summary, such as "topics". Routine reports do not list the groups,
+ * so their item is usually pending, and comes last. */
 static const struct mirror_item *worst_delay(const struct mirror_watch *w,
                                              const struct mirror_inventory *inv)
 {
-    const struct mirror_item *worst = NULL;
+    const struct mirror_item *worst = NULL, *uncopied = NULL, *groups = NULL;
     bool is_copying = mirror_phase_is_copying(w->row.stored.phase);
     for (size_t i = 0; i < inv->items.n; i++) {
         const struct mirror_item *item = &inv->items.at[i];
         if (is_finding(item) && !is_copying) return NULL;
+        if (is_finding(item) && item->kind == MIRROR_ITEM_KIND_TOPIC) uncopied = item;
         if (is_finding(item) && item->kind != MIRROR_ITEM_KIND_SOURCE) continue;
-        if (mirror_item_fails_check(item, MIRROR_MAX_AGE_MS) &&
-            (worst == NULL || item->state < worst->state))
+        if (!mirror_item_fails_check(item, MIRROR_MAX_AGE_MS)) continue;
+        if (item->kind == MIRROR_ITEM_KIND_GROUP && item->state == MIRROR_ITEM_STATE_PENDING)
+            groups = item;
+        else if (worst == NULL || item->state < worst->state)
             worst = item;
     }
-    return worst;
+    if (worst == NULL) worst = groups;
+    bool is_summary = worst != NULL && worst->name.n == 0 && worst->kind != MIRROR_ITEM_KIND_SOURCE;
+    return is_summary && uncopied != NULL ? uncopied : worst;
 }
 
 /* A pause, or an item that is pending or old, becomes a finding only once it has lasted. */

@@ -114,6 +114,23 @@ TEST(topic_that_was_deleted_here_is_left_out_but_its_successor_is_copied)
     EVENTUALLY(check_passes(MIRROR_MAX_AGE_MS));
 }
 
+TEST(a_mirror_that_is_behind_names_the_topic_that_is_not_copied)
+{
+    mirror_two_topics(5);
+    flotilla_run(t.target.f, 60000);
+    delete_t(SOURCE);
+    create_t_again();
+    EVENTUALLY(has_problem("mirror_incomplete"));
+    flotilla_run(t.target.f, MIRROR_MAX_AGE_MS + 60000);
+    struct cluster_status_response status;
+    assert_true(sysadmin_status(t.target.admin, &arena, &status));
+    const char *message = "";
+    for (uint32_t i = 0; i < status.problems.n; i++)
+        if (slice_equal_text(status.problems.at[i].code, "mirror_behind"))
+            message = arena_text(&arena, status.problems.at[i].message);
+    if (strstr(message, "topic t (") == NULL) fail_msg("mirror_behind says: %s", message);
+}
+
 TEST(each_problem_of_a_mirror_is_listed_and_ends)
 {
     mirror_two_topics(5);
