@@ -57,7 +57,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     [PROBLEM_NOTIFICATIONS_FAILING] = {
         "notifications_failing", PROBLEM_SEVERITY_WARNING, "cluster",
         .alerting = TICKET_AFTER(5),
-        .meaning = "A controller cannot use `notify.file`, or a receiver has failed for 15 minutes.",
+        .meaning = "A controller cannot use `notify.file`, their files differ, or a receiver has failed for 15 minutes.",
         .remedy = "Correct the file, and run `flotilla notify test`.",
     },
 
@@ -79,7 +79,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         "broker_in_maintenance", PROBLEM_SEVERITY_ERROR, "broker",
         .alerting = TICKET_AFTER(240),
         .forbids_stop = true,
-        .meaning = "The broker is offline in maintenance mode.",
+        .meaning = "The broker has stopped cleanly in maintenance mode.",
         .remedy = "Start it when the work is done.",
         .page = "operations/broker-maintenance.md",
     },
@@ -153,8 +153,9 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     [PROBLEM_NODE_RESTARTING] = {
         "node_restarting", PROBLEM_SEVERITY_WARNING, "node",
         .alerting = PAGE_AFTER(0),
-        .meaning = "The node has crashed or been killed four times in an hour, over at least five "
-                   "minutes. It stays listed for 20 minutes after the last time.",
+        .meaning = "The node has crashed or been killed four times in an hour, or restarted ten "
+                   "times, over at least five minutes. It stays listed for 20 minutes after "
+                   "the last time.",
         .remedy = "Read its log, and check whether it runs out of memory.",
     },
 

@@ -26,20 +26,6 @@ static bool find_silence(const struct wanted_partition *p, const struct sessions
     return false;
 }
 
-bool silent_topics_can_judge(const struct wanted *w, const struct sessions *sessions,
-                             struct slice topic)
-{
-    bool has_all_reports = true;
-    for (const struct wanted_partition *p = w->partitions; p < w->partitions + w->partitions_n;
-         p++) {
-        int64_t since_ms = -1;
-        if (p->deleting || !slice_equal_text(topic, p->topic)) continue;
-        has_all_reports &= find_silence(p, sessions, &since_ms);
-        if (since_ms == 0) return true;
-    }
-    return has_all_reports;
-}
-
 /* When a topic without any record was created, if its own limit has passed since; otherwise -1. The
  * cluster's default does not count, because many topics are meant to stay empty. */
 static int64_t unwritten_since_ms(struct store *store, struct uuid topic_id, int64_t wall_ms)

@@ -11,8 +11,5 @@
 void silent_topics_add_findings(struct store *store, const struct wanted *w,
                                 const struct sessions *sessions, int64_t wall_ms,
                                 struct problems *ps);
-/* False if only partitions without a leader could show that the topic has been written. */
-bool silent_topics_can_judge(const struct wanted *w, const struct sessions *sessions,
-                             struct slice topic);
 
 #endif

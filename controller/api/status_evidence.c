@@ -91,7 +91,7 @@ static struct evidence_gap gap_of_partition(struct controller *c, const struct w
 
 static struct evidence_gap gap_of_group(struct controller *c, struct slice group)
 {
-    if (status_knows_finding(c, NULL, FINDING_GROUP_STUCK, SLICE_NULL, group)) return NO_GAP;
+    if (status_has_coordinators(c, group)) return NO_GAP;
     return (struct evidence_gap){ "a group coordinator is not reporting",
                                   .node = REMEDY_BROKER(-1) };
 }
@@ -107,8 +107,7 @@ static struct evidence_gap gap_of_topic(struct controller *c, const struct evide
         if (gap.reason != NULL) return gap;
         exists = true;
     }
-    if (exists && x->code == FINDING_PARTITION_HOT &&
-        !status_knows_finding(c, NULL, x->code, x->topic, x->group))
+    if (exists && x->code == FINDING_PARTITION_HOT && !status_knows_hot_partitions(c))
         return (struct evidence_gap){ "the controller leader is new", .node = REMEDY_NO_NODE };
     return exists && x->group.n > 0 ? gap_of_group(c, x->group) : NO_GAP;
 }

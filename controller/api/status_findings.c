@@ -20,8 +20,7 @@ static bool has_coordinator(const struct controller *c, const struct wanted_part
     return false;
 }
 
-/* Of this group, or of all groups if it is null. */
-static bool has_coordinators(struct controller *c, struct slice group)
+bool status_has_coordinators(struct controller *c, struct slice group)
 {
     const struct wanted *w = reconciler_wanted(c->reconciler);
     int32_t n = 0;
@@ -38,7 +37,7 @@ static bool has_coordinators(struct controller *c, struct slice group)
     return true;
 }
 
-static bool knows_hot_partitions(struct controller *c)
+bool status_knows_hot_partitions(struct controller *c)
 {
     struct arena a;
     arena_init(&a, SIZE_MAX);
@@ -48,21 +47,6 @@ static bool knows_hot_partitions(struct controller *c)
                                     env_now_ms(c->env), &ps);
     arena_close(&a);
     return knows;
-}
-
-bool status_knows_finding(struct controller *c, const struct cluster_status_response *s,
-                          enum problem_code code, struct slice topic, struct slice group)
-{
-    if (code >= FINDING_GROUP_STUCK && code <= FINDING_GROUP_REBALANCE_REPEATING)
-        return has_coordinators(c, group);
-    if (code == FINDING_TOPIC_SILENT)
-        return silent_topics_can_judge(reconciler_wanted(c->reconciler), c->sessions, topic);
-    if (code == FINDING_PARTITION_HOT) return knows_hot_partitions(c);
-    if (code < FINDING_QUEUE_UNATTENDED || code > FINDING_SUBSCRIPTION_UNREADABLE)
-        return true; /* an offline broker has no clients */
-    for (uint32_t i = 0; i < s->brokers_without_findings.n; i++)
-        if (sessions_is_alive(c->sessions, s->brokers_without_findings.at[i])) return false;
-    return has_coordinators(c, SLICE_NULL);
 }
 
 /* The leader also refuses requests itself, such as a forwarded CreateTopics. Returns whether its
@@ -92,7 +76,7 @@ bool status_add_findings(struct controller *c, const struct request *caller, str
     struct visibility viewer = visibility_of(caller);
     /* What these two lack may belong to any broker. */
     bool is_covered = merge_own(&ps, viewer, c);
-    is_covered &= has_coordinators(c, SLICE_NULL);
+    is_covered &= status_has_coordinators(c, SLICE_NULL);
     for (uint32_t i = 0; i < s->brokers.n; i++) {
         const struct cluster_status_broker *b = &s->brokers.at[i];
         struct session_facts f;

@@ -11,8 +11,9 @@
  * if the arena is full. */
 bool status_add_findings(struct controller *c, const struct request *caller, struct arena *a,
                          struct cluster_status_response *s);
-/* Whether a finding that the status lacks has ended, because the node that judges it has looked. */
-bool status_knows_finding(struct controller *c, const struct cluster_status_response *s,
-                          enum problem_code code, struct slice topic, struct slice group);
+/* Whether the coordinator of this group has reported its findings, or those of all if it is null. */
+bool status_has_coordinators(struct controller *c, struct slice group);
+/* False while a partition seems hot, but this leader has not observed it for long enough. */
+bool status_knows_hot_partitions(struct controller *c);
 
 #endif
