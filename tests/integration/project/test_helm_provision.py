@@ -139,7 +139,8 @@ def test_a_dropped_subscription_fails_each_release_until_it_is_accepted(releases
     secret = "{password-file: /etc/flotilla/secrets/passwords/vendor}"
     releases.passwords |= {"no": "no's password", "007": "007's password"}
     releases.install(users=[user("no"), user("007")], **files(
-        f"users: {{partner: {secret}}}\ntopics: {{ledger: {{}}}}\nqueues: {{feed: {{subscriptions: {{ledger: {{}}}}}}}}\n"
+        f"users: {{partner: {secret}}}\n"
+        "topics: {ledger: {}}\nqueues: {feed: {subscriptions: {ledger: {}}}}\n"
         "cluster: {config: {message.max.bytes: 77777}}\ngroups: {billing: {lag-limit: 1h}}"))
     moved = f"users: {{no: {secret}, 007: {secret}}}\n"
     done = releases.attempt(**files(moved + "queues: {feed: {}}"))
