@@ -163,7 +163,8 @@ def test_a_full_queue_gets_its_backlog_under_the_filter_of_its_time(cluster, sns
     for when in ("before", "after"):
         for v in "12":
             sns.publish(TopicArn=topic_arn(name), Message=when + v, MessageAttributes=string_attributes(v=v))
-        sns.set_subscription_attributes(SubscriptionArn=arn, AttributeName="FilterPolicy", AttributeValue='{"v": ["2"]}')
+        sns.set_subscription_attributes(SubscriptionArn=arn, AttributeName="FilterPolicy",
+                                        AttributeValue='{"v": ["2"]}')
     assert "--drop-backlog" in error_of(sns.delete_topic, TopicArn=topic_arn(name))
     cluster.flotilla("topic", "config", name, "--set", "retention.bytes=-1")
     sns.delete_topic(TopicArn=topic_arn(name))
