@@ -404,7 +404,8 @@ static const struct hold_down *note_partitions(struct history_problems *all,
 static void note_topic(struct tracked *t, const struct problem *p)
 {
     struct slice topic = p->object;
-    while (topic.n > 0 && topic.at[--topic.n] != '-') continue;
+    while (topic.n > 0 && topic.at[topic.n - 1] != '-') topic.n--;
+    if (topic.n > 0) topic.n--;
     if (!t->is_open && t->changed_ms == 0 && t->count == 0)
         t->only_topic = arena_slice(&t->texts, topic);
     if (p->omitted > 0 || !slice_equal(t->only_topic, topic)) t->only_topic = SLICE_NULL;
