@@ -163,5 +163,8 @@ def test_broker_starts_with_an_expired_listener_and_serves_the_others(cluster):
     cluster.flotilla("produce", "t", "--bootstrap", cluster.bootstrap, "--timeout", "100s", stdin="x\n")
     with pytest.raises(ssl.SSLCertVerificationError, match="expired"):
         connect(cluster)
+    wait_for_status(cluster, "certificate_expired")
+    status = cluster.flotilla("cluster", "status", "--listener", "public")
+    assert "renew the certificate of broker 1" in status and "firewall" not in status
     with installed(cluster, cert=FILES["cert"]), connect(cluster) as alice:
         describe_topic(alice)
