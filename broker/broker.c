@@ -154,6 +154,11 @@ static const char *topic_name(void *cluster, struct uuid topic_id)
                                                                                     : NULL;
 }
 
+static bool was_topic_deleted(void *cluster, struct slice name)
+{
+    return cluster_has_deleted_name(cluster, name);
+}
+
 static void add_bytes_out(void *sum, struct listener *l)
 {
     *(uint64_t *)sum += listener_stats(l)->bytes_out;
@@ -419,6 +424,7 @@ static enum status open_agent(struct broker *b, struct err *err)
     b->fetch_sessions = open_fetch_sessions(b->env);
     b->traffic = topic_traffic_new(b->cluster);
     service_activity(b->node.service)->topic_name = topic_name;
+    service_activity(b->node.service)->was_topic_deleted = was_topic_deleted;
     service_activity(b->node.service)->owner = b->cluster;
     b->tiering_heartbeat = tiering_heartbeat_new(b->env, b->node.bucket, b->catalog);
     return agent_new(&(struct agent_opts){ .env = b->env,

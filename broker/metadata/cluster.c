@@ -67,6 +67,7 @@ void cluster_controllers_free(struct cluster_controller *controllers, size_t n)
 static void deleted_free(struct cluster *c)
 {
     struct deleted_topic *d, *next;
+    HASH_CLEAR(by_name, c->deleted_by_name);
     HASH_ITER(hh, c->deleted, d, next)
     {
         HASH_DEL(c->deleted, d);
@@ -362,6 +363,13 @@ const struct cluster_partition *cluster_raft_group(const struct cluster *c, uint
     const struct cluster_partition *p = cluster_group_find(c, raft_group);
     if (topic != NULL) *topic = p != NULL ? p->topic : NULL;
     return p;
+}
+
+bool cluster_has_deleted_name(const struct cluster *c, struct slice name)
+{
+    struct deleted_topic *d = NULL;
+    if (name.n > 0) HASH_FIND(by_name, c->deleted_by_name, name.at, name.n, d);
+    return d != NULL;
 }
 
 bool cluster_is_deleted(const struct cluster *c, struct uuid topic_id)

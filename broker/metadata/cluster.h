@@ -206,6 +206,8 @@ const struct cluster_partition *cluster_raft_group(const struct cluster *c, uint
                                                    const struct cluster_topic **topic);
 /* It was known, or named as deleted, and is gone. Being deleted is not deleted yet. */
 bool cluster_is_deleted(const struct cluster *c, struct uuid topic_id);
+/* The same for any topic of this name. A restart forgets them. */
+bool cluster_has_deleted_name(const struct cluster *c, struct slice name);
 /* Also of a topic that has left the metadata. "" if the id is unknown. */
 const char *cluster_last_topic_name(const struct cluster *c, struct uuid topic_id);
 /* Neither here nor gone: whoever speaks of it has a newer image. */

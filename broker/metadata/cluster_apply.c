@@ -400,6 +400,7 @@ static void forget_deleted(struct cluster *c, struct uuid topic_id)
     HASH_FIND(hh, c->deleted, &topic_id, sizeof topic_id, d);
     if (d == NULL) return;
     HASH_DEL(c->deleted, d);
+    HASH_DELETE(by_name, c->deleted_by_name, d);
     free(d->name);
     free(d);
 }
@@ -411,6 +412,7 @@ static void remember_deleted(struct cluster *c, struct uuid topic_id, struct sli
     d->topic_id = topic_id;
     d->name = text_of(name);
     HASH_ADD(hh, c->deleted, topic_id, sizeof d->topic_id, d);
+    HASH_ADD_KEYPTR(by_name, c->deleted_by_name, d->name, strlen(d->name), d);
     if (HASH_COUNT(c->deleted) > DELETED_TOPICS_MAX)
         forget_deleted(c, c->deleted->topic_id); /* the oldest */
 }

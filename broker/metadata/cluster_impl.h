@@ -22,7 +22,8 @@ struct early_leader {
 struct deleted_topic {
     struct uuid topic_id;
     char *name;
-    UT_hash_handle hh; /* oldest first */
+    UT_hash_handle hh;      /* oldest first */
+    UT_hash_handle by_name; /* several can have one name */
 };
 
 enum {
@@ -68,7 +69,7 @@ struct cluster {
     struct arena mirrors_arena;    /* holds `mirrors` */
     struct stored_mirror_array mirrors;
     uint64_t mirrors_version;
-    struct deleted_topic *deleted;
+    struct deleted_topic *deleted, *deleted_by_name;
     struct early_leader *early;
     void (*on_replaced)(void *arg, int32_t former_leader); /* may be NULL */
     void *on_replaced_arg;

@@ -125,6 +125,7 @@ struct activity {
     struct activity_load load;       /* of all clients */
     /* Set by a broker. Returns NULL for a deleted topic. */
     const char *(*topic_name)(void *owner, struct uuid topic_id);
+    bool (*was_topic_deleted)(void *owner, struct slice name); /* also set by a broker */
     void *owner;
     /* private */
     uint64_t failed_responses, last_rejected_response;

@@ -151,7 +151,7 @@ void request_errors_add(struct request_errors *errors, const struct response_err
         error.advice = rejection != NULL ? rejection->advice : lasting_advice(e->code);
     uint64_t now_ms = env_now_ms(errors->env);
     if (r->header.api_key == API_METADATA && e->code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION &&
-        activity_matches_patterns(r->client, now_ms))
+        activity_matches_patterns(r->client, now_ms) && a->was_topic_deleted(a->owner, error.topic))
         error.advice = NULL;
     if (rejection != NULL && rejection->is_fencing)
         error.subject = subject.instance.n > 0 ? subject.instance : subject.transactional_id;

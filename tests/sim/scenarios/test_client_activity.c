@@ -371,11 +371,24 @@ TEST(an_error_is_a_finding_once_one_client_has_kept_getting_it_for_minutes)
     story_end(&s);
 }
 
-TEST(a_pattern_subscriber_that_still_asks_for_a_missing_topic_is_no_finding)
+TEST(a_client_that_has_listed_all_topics_is_still_listed_for_a_misspelled_one)
 {
     struct story s;
     story_begin(&s, 7);
     RUN(&s, "acl add User:* --operation describe --topic ordres");
+    ask_metadata(&s, NULL, 0);
+    keep_doing(&s, ask_often_for_a_typo, 240000);
+    expect_in_status(&s, "UNKNOWN_TOPIC_OR_PARTITION on topic ordres");
+    story_end(&s);
+}
+
+TEST(a_pattern_subscriber_that_still_asks_for_a_deleted_topic_is_no_finding)
+{
+    struct story s;
+    story_begin(&s, 7);
+    RUN(&s, "acl add User:* --operation describe --topic ordres");
+    RUN(&s, "topic create ordres --wait");
+    RUN(&s, "topic delete ordres --wait");
     ask_metadata(&s, NULL, 0);
     keep_doing(&s, ask_often_for_a_typo, 240000);
     assert_true(listed_errors(&s, "UNKNOWN_TOPIC_OR_PARTITION") > 40);
