@@ -45,8 +45,11 @@ class User:
     def do(self, line, **more):
         done = self.run(line, **more)
         assert done.returncode == 0, f"{line}: {done.stderr}"
-        for text in done.stderr.splitlines():  # A slow disk can delay a broker's confirmation.
-            assert "warning" not in text or "has not confirmed the change" in text, f"{line}: {done.stderr}"
+        warnings = [text for text in done.stderr.splitlines() if "warning" in text]
+        if line.startswith("topic grow"):  # These users cannot see the groups that it might stop.
+            assert "could not check whether a streams group depends" in warnings.pop(0), f"{line}: {done.stderr}"
+        for text in warnings:  # A slow disk can delay a broker's confirmation.
+            assert "has not confirmed the change" in text, f"{line}: {done.stderr}"
         return done
 
     def ask(self, line):

@@ -42,7 +42,7 @@ function subscribe(queue, present, onChanged) {
     async preview(values, { dryRun }) {
       const { outcome } = await dryRun("queue/subscribe", parametersOf(values));
       if (outcome === "subscribed") return h("p", "The queue gets the records that are written from now on.");
-      return h("p", outcome === "changed" ? "This replaces the subscription's filter, also for the records that it has not passed yet." : "Nothing changes.");
+      return h("p", outcome === "changed" ? "This replaces the subscription's filter, for the records that are written from now on." : "Nothing changes.");
     },
     async submit(values, change) {
       const { topic, outcome } = await change("queue/subscribe", parametersOf(values));
@@ -95,7 +95,7 @@ export function subscriptionsCard(view, queue) {
       return null;
     });
     node.hidden = !rows;
-    if (rows) list.update(rows);
+    list.update(rows ?? []);
   }, EVERY_MS);
   return node;
 }
@@ -112,9 +112,9 @@ export function subscribersCard(view, topic) {
   // The list of groups beside it reports a coordinator that does not respond.
   view.poll(async (/** @type {Function} */ load) => {
     const rows = await load("queue/subscriptions", { options: { topic } }).catch(() => null);
-    if (!rows) return;
-    node.hidden = rows.length === 0;
-    list.update(rows);
+    if (!rows && !node.hidden) return;
+    node.hidden = !rows?.length;
+    list.update(rows ?? []);
   }, EVERY_MS);
   return node;
 }
