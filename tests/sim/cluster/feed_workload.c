@@ -37,7 +37,7 @@ enum { PERIODS_MAX = 32, DELAY_MS = 4000 };
 enum queue { ALL, LATE, NONE, FULL, SHIFTING };
 const char *const feed_queue_names[FEED_QUEUES] = {
     "feed-all",  "feed-late",     "feed-none",
-    "feed-full", "feed-shifting", "feed-shifting" SQS_STAGING_SUFFIX
+    "feed-full", "feed-shifting", ("feed-shifting" SQS_STAGING_SUFFIX)
 };
 static const struct {
     const char *filter;

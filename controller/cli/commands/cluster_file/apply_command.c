@@ -59,17 +59,15 @@ static int probe_authorizer(struct cli *cli, struct session *s)
     return failed;
 }
 
-/* Steps 1 to 3, without printing the plan. */
+/* Steps 1 to 3, without reading the files and printing the plan. */
 static int make_plan(struct cli *cli, struct session *s, enum plan_purpose purpose)
 {
     enum cli_exit exit = CLI_DONE;
     json_t *schema_checks = NULL;
-    int failed = read_files(cli, s);
-    if (failed != CLI_DONE) return failed;
     /* The steps share these connections. */
     if (cli_controllers(cli) == NULL) return CLI_USAGE;
     if (cli_brokers(cli, &exit) == NULL) return (int)exit;
-    failed = live_cluster_read(cli, (struct live_scope){ .files = &s->files }, &s->live);
+    int failed = live_cluster_read(cli, (struct live_scope){ .files = &s->files }, &s->live);
     if (failed == CLI_DONE) failed = probe_authorizer(cli, s);
     if (failed == CLI_DONE) failed = plan_check_schemas(cli, &s->files, &s->plan, &schema_checks);
     if (failed == CLI_DONE)
@@ -97,6 +95,20 @@ static int make_plan(struct cli *cli, struct session *s, enum plan_purpose purpo
         plan_outcome_check(cli, &s->files, &s->plan);
     plan_list_spent_accepts(&s->plan, &s->files);
     return failed;
+}
+
+/* An overlapping run can create an object between the reading and the dry runs. */
+static int make_current_plan(struct cli *cli, struct session *s, enum plan_purpose purpose)
+{
+    enum { ATTEMPTS = 3 };
+    for (int attempt = 1;; attempt++) {
+        int failed = make_plan(cli, s, purpose);
+        if (failed != CLI_DONE || !s->plan.may_be_outdated || attempt == ATTEMPTS) return failed;
+        plan_close(&s->plan);
+        live_cluster_close(&s->live);
+        live_cluster_init(&s->live);
+        plan_init(&s->plan);
+    }
 }
 
 /* An Allow in the plan may be the one that reveals an unknown object, and the unknown blocks it. */
@@ -160,7 +172,8 @@ static int run(struct cli *cli, enum plan_purpose purpose)
     declarations_init(&s.previous);
     live_cluster_init(&s.live);
     plan_init(&s.plan);
-    int result = make_plan(cli, &s, purpose);
+    int result = read_files(cli, &s);
+    if (result == CLI_DONE) result = make_current_plan(cli, &s, purpose);
     if (result == CLI_DONE && !cli->is_json) result = cli_print(cli, plan_view_text(&s.plan));
     if (result == CLI_DONE) {
         report(cli, &s.plan, REMARK_ERROR, "");

@@ -28,14 +28,14 @@ static const struct {
     const char *group, *commands[2];
     const struct option *own_keys;
 } sources[DECLARED_KINDS_N] = {
-    [DECLARED_TOPIC] = { "topic", { "create" } },
-    [DECLARED_QUEUE] = { "queue", { "create", "config" } },
-    [DECLARED_SUBSCRIPTION] = { "queue", { "subscribe" } },
-    [DECLARED_GROUP] = { "group", { "config" } },
+    [DECLARED_TOPIC] = { "topic", { "create" }, NULL },
+    [DECLARED_QUEUE] = { "queue", { "create", "config" }, NULL },
+    [DECLARED_SUBSCRIPTION] = { "queue", { "subscribe" }, NULL },
+    [DECLARED_GROUP] = { "group", { "config" }, NULL },
     [DECLARED_SCHEMA] = { "schema", { "config", "register" }, schema_keys },
     [DECLARED_USER] = { "user", { "create" }, user_keys },
     [DECLARED_ACL] = { "acl", { "add" }, acl_keys },
-    [DECLARED_QUOTA] = { "quota", { "set" } },
+    [DECLARED_QUOTA] = { "quota", { "set" }, NULL },
 };
 
 /* These steer one run of a command, choose its object, or undo something. None is a state. */

@@ -88,6 +88,7 @@ struct plan {
     bool leaves_passwords; /* an existing user's password may differ from its secret */
     size_t unchecked_n;    /* steps whose dry run the caller may not make */
     bool has_begun;        /* steps may have run */
+    bool may_be_outdated;  /* a dry run has found an object that the plan would create */
     struct arena arena;
 };
 

@@ -233,6 +233,7 @@ static int check_batch(struct runner *r, struct plan_step *steps, size_t n,
     if (r->plan->remarks[REMARK_ERROR].n >= ERRORS_MAX) return CLI_DONE;
     int result = run_batch(r, steps, n, &call, &state);
     const char *message = inner_call_next_message(&call);
+    r->plan->may_be_outdated |= result == CLI_EXISTS;
     bool is_excused = result != CLI_DONE && state.is_denied && purpose == PLAN_TO_SHOW;
     bool is_halved = n > 1 && message != NULL && !is_excused && result != CLI_TIMED_OUT;
     if (result == CLI_TIMED_OUT) {
