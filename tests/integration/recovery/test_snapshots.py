@@ -28,7 +28,9 @@ def restart(*nodes):
 
 def outdate(cluster, node):
     """Takes a snapshot, and lets the peers see a later start. That is quicker than waiting for it to age."""
-    eventually("its metadata is on disk", lambda: node.role == "controller" or (node.data / "image").exists())
+    if node.role == "broker":  # An accepted copy gives up the replicas that its own metadata does not know.
+        image, topics = node.data / "image", [row["topic"].encode() for row in cluster.ask("topic", "list")]
+        eventually("its metadata is on disk", lambda: image.exists() and all(t in image.read_bytes() for t in topics))
     snapshot(node)
     restart(node)
     wait_healthy(cluster)
