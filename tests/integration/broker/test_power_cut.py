@@ -1,51 +1,25 @@
-"""Power losses on real file systems. The kernel's shutdown of a file system drops all that it has not committed."""
+"""Power losses on real file systems."""
 
-import fcntl
 import os
-import struct
-import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from cluster import TestCluster, eventually
+from hosts.power_cut import cut_power, mounted_disk
 from wire import Connection, WireError, recent_batch
 
 pytestmark = [pytest.mark.full, pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")]
 
 TIMEOUT_S = 120
 PARTITIONS, PRODUCERS, CUTS = 8, 5, 3
-FS_IOC_SHUTDOWN, NO_LOG_FLUSH = 0x8004587D, 2
 BATCH = recent_batch([os.urandom(16_000)])
 STAMP_BYTES = 16  # The broker writes the offset and the leader epoch into these.
 
 
-def run(*words):
-    subprocess.run(list(map(str, words)), check=True)
-
-
 @pytest.fixture(params=["ext4", "xfs"])
 def disk(request, tmp_path):
-    folder = tmp_path / "disk"
-    folder.mkdir()
-    with folder.with_suffix(".image").open("wb") as image:
-        image.truncate(2 << 30)
-    run(f"mkfs.{request.param}", "-q", image.name)
-    run("mount", "-o", "loop", image.name, folder)
-    yield folder
-    run("umount", "--lazy", folder)
-
-
-def cut_power(disk, broker):
-    descriptor = os.open(disk, os.O_RDONLY)
-    fcntl.ioctl(descriptor, FS_IOC_SHUTDOWN, struct.pack("I", NO_LOG_FLUSH))
-    os.close(descriptor)
-    broker.kill()
-    # Another test's mount namespace can keep the dead file system alive, so a copy of the image is mounted.
-    image, copy = disk.with_suffix(".image"), disk.with_suffix(".copy")
-    run("umount", "--lazy", disk)
-    run("cp", "--sparse=always", image, copy)
-    copy.rename(image)
-    run("mount", "-o", "loop", image, disk)
+    with mounted_disk(tmp_path / "disk", request.param) as folder:
+        yield folder
 
 
 def produce_until_the_end(address, acknowledged):
