@@ -5,6 +5,7 @@ import json
 import os
 import subprocess
 import threading
+import time
 
 import pytest
 import release
@@ -17,7 +18,7 @@ from servers.identity_provider import GroupsCluster, IdentityProvider
 from servers.secure_cluster import SteadyProducer
 from servers.sqs_clients import sqs_client
 
-pytestmark = pytest.mark.full
+pytestmark = [pytest.mark.full, pytest.mark.filterwarnings("ignore::DeprecationWarning:botocore")]
 
 PATIENCE_S = 120
 PASSWORD = "the password of the shop"
@@ -36,7 +37,7 @@ class Checklist(Steps):
             "PATH": f"{build_bin()}:{os.environ['PATH']}", "FLOTILLA_CERTS": str(self.cluster.admin),
             "FLOTILLA_CONTROLLERS": self.cluster.controller_addresses}
         done = subprocess.run(["bash", "-euo", "pipefail", "-c", commands], cwd=self.cluster.folder, env=environment,
-                              text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=660, check=False)
+                              text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=2 * PATIENCE_S, check=False)
         print(commands, done.stdout, sep="\n")
         assert done.returncode == 0
         return done.stdout
@@ -84,6 +85,7 @@ class Queue:
         except Exception as error:  # The SDK's errors have no common class.
             print(f"SQS: {error}")
             self.clients.append(self.clients.pop(0))
+            time.sleep(0.2)
         return bodies
 
 
@@ -107,15 +109,20 @@ def set_up(cluster):
     return cluster.ask("user", "key", "create", "shop")
 
 
+def problems(cluster):
+    """The identity provider's certificate is valid for only a day."""
+    return {problem["code"] for problem in cluster.cluster_status()["problems"]} - {"certificate_expiring"}
+
+
 def create_staging_topic(planner):
-    topic = {"name": "reminders.later", "num_partitions": 1, "replication_factor": 3,
+    topic = {"name": "reminders.later", "num_partitions": 3, "replication_factor": 3,
              "configs": [{"name": "flotilla.deliver.to", "value": "reminders"}]}
     assert planner.call("CreateTopics", 7, timeout_ms=60000, topics=[topic]) == Outcome.SERVED, planner.last_response
 
 
 def choose_target(planner):
-    configs = [{"name": "flotilla.deliver.to", "config_operation": 0, "value": "reminders"}]
-    resources = [{"resource_type": TOPIC_RESOURCE, "resource_name": "reminders.later", "configs": configs}]
+    configs = [{"name": "flotilla.deliver.to", "operation": 0, "value": "reminders"}]
+    resources = [{"type": TOPIC_RESOURCE, "name": "reminders.later", "configs": configs}]
     eventually("the planner chooses the target", lambda: planner.call(
         "IncrementalAlterConfigs", 1, resources=resources) == Outcome.SERVED, PATIENCE_S)
 
@@ -129,7 +136,7 @@ def test_the_checklist_upgrades_a_secure_cluster_under_load(tmp_path):
     with contextlib.ExitStack() as stack:
         provider = stack.enter_context(IdentityProvider(tmp_path))
         cluster = GroupsCluster(tmp_path / "cluster", provider, controllers=3, brokers=3, binaries=release.binaries(),
-                                settings=["brokers:offsets.topic.num.partitions=3"])
+                                settings=["http_tls=true", "brokers:offsets.topic.num.partitions=3"])
         stack.enter_context(with_http_api(cluster))
         key = set_up(cluster)
         planner = Kafka(cluster, HOST, "reminders.later", "pat", token=provider.token("pat", groups=["planners"]))
@@ -151,10 +158,19 @@ def test_the_checklist_upgrades_a_secure_cluster_under_load(tmp_path):
             producer.wait_until_flowing()
             eventually("both read", lambda: len(billing.values) > orders and len(worker.values) > jobs, PATIENCE_S)
 
+        stopped_paths = []
+
+        def passes_the_check():
+            if "deny_stops_staging" in problems(cluster):
+                stopped_paths.append(page.run(list_paths))
+                choose_target(planner)
+            return cluster.run("cluster", "status", "--check").returncode == 0
+
         def restart(nodes):
             for node in nodes:
                 node.stop()
                 node.start()
+                eventually("the check passes", passes_the_check, PATIENCE_S, 1)
                 page.run(wait)
                 wait_until_flowing()
 
@@ -167,10 +183,10 @@ def test_the_checklist_upgrades_a_secure_cluster_under_load(tmp_path):
             page.run(check.replace("/etc/flotilla/controller.yaml", str(cluster[f"controller{number}"].config))
                      .replace("/etc/flotilla/broker.yaml", str(cluster[f"broker{number}"].config)))
         cluster.change(binaries=build_bin())
-        wait = page.take("--wait --check")
+        wait = page.take("--wait --check").replace("10m", f"{PATIENCE_S}s")
+        list_paths = page.take("acl paths")
         restart(cluster.controllers())
-        assert "Group:planners" in page.run(page.take("acl paths"))
-        choose_target(planner)
+        assert "Group:planners" in stopped_paths[0]
         restart(cluster.brokers())
         remind(cluster, "before finalizing")
         page.run(page.take("--dead-letters"))
@@ -187,4 +203,4 @@ def test_the_checklist_upgrades_a_secure_cluster_under_load(tmp_path):
         assert run(cluster, "consume dlq.mail") == "undeliverable\n"
         settings = {row["name"]: row["value"] for row in cluster.ask("topic", "config", "dlq.mail")}
         assert settings["retention.ms"] == "-1"
-        assert cluster.cluster_status()["problems"] == []
+        assert not problems(cluster)
