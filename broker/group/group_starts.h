@@ -8,7 +8,7 @@
  * | partition_start | an OffsetFetch, first commit or lag survey that finds a partition empty |
  *
  * The survey also writes partition_start when a member waits in a quiet partition, and when the log
- * start has passed a commit, but no unread record.
+ * start has passed a commit, either without an unread record or after the member has seen the error.
  * The sweep adds the first two for a group whose commits are older than the feature level.
  *
  * A struct group_starts is valid within one event-loop iteration. */
@@ -43,7 +43,7 @@ bool group_starts_close(struct group_starts *s, struct coordinator_write *w);
 int64_t group_starts_offset(struct group_starts *s, struct slice name,
                             const struct cluster_topic *t, int32_t partition);
 /* Where a consumer with this commit resumes. That is later only if the offsets in between have been
- * deleted, and had no record for it. */
+ * deleted, and had no record for it or the group has learned of their loss. */
 int64_t group_starts_resume(const struct group_starts *s, const struct cluster_topic *t,
                             int32_t partition, int64_t committed_offset);
 /* Visits the partitions that have a start and no commit, except in topics that the members
@@ -71,7 +71,8 @@ void group_starts_note_waiting(struct group_starts *s, const struct cluster_topi
 /* That member may have fetched at `offset`, which withdraws a later start of the kind above. */
 void group_starts_note_fetch(struct group_starts *s, const struct cluster_topic *t,
                              int32_t partition, int64_t offset);
-/* The log now starts at `offset`, above the group's commit, and only markers lay in between. */
+/* The log now starts at `offset`, above the group's commit. Only markers lay in between, or the group
+ * has learned of the loss. */
 void group_starts_note_passed(struct group_starts *s, const struct cluster_topic *t,
                               int32_t partition, int64_t offset);
 /* The group is losing offsets because their topic was deleted. */

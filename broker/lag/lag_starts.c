@@ -32,12 +32,21 @@ static bool has_lost_only_markers(const struct lag_partition *p)
             (!h->has_record && start_rule_may_be_marker(h->position, p->log->start_offset)));
 }
 
+/* A member with the policy `none` does not go on, so its group keeps getting the error. */
+bool lag_starts_has_skipped_retained(const struct lag_partition *p)
+{
+    const struct lag_reading *r = &p->reading;
+    return p->owner != NULL && p->committed_offset >= 0 &&
+           p->committed_offset < p->log->start_offset && r->skipped_from >= p->committed_offset &&
+           r->first_offset >= 0 && r->skipped_to > p->log->start_offset;
+}
+
 /* OffsetFetch has noted most empty partitions. It misses one that had no leader then, or that
  * retention has emptied since. */
 static void note_partition(struct group_starts *starts, const struct cluster_topic *t,
                            const struct lag_group *g, const struct lag_partition *p)
 {
-    if (has_lost_only_markers(p))
+    if (has_lost_only_markers(p) || lag_starts_has_skipped_retained(p))
         group_starts_note_passed(starts, t, p->index, p->log->start_offset);
     if (p->owner == NULL || p->committed_offset >= 0 || p->log->end_offset < 0) return;
     int64_t waiting_offset = lag_starts_waiting_offset(g, p);

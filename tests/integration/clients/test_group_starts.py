@@ -111,6 +111,20 @@ def test_a_commit_at_a_deleted_marker_resumes_at_the_log_start(start_cluster):
         job.await_values("new")
 
 
+def test_a_group_whose_policy_has_skipped_retained_records_resumes_at_the_log_start(start_cluster):
+    cluster = start_with_orders(start_cluster, 1)
+    write(cluster, "orders", 0, "lost1", "lost2", "retained")
+    cluster.flotilla("group", "reset", "billing", "orders", "--to", "beginning", "--yes")
+    cluster.flotilla("topic", "trim", "orders", "--partition", 0, "--to", 2, "--yes")
+    with Job(cluster, "orders") as job:
+        partitions = [TopicPartition("orders", 0)]
+        eventually("a survey", lambda: job.poll() or job.consumer.committed(partitions)[0].offset == 2, PATIENCE_S)
+        assert job.values == []
+    write(cluster, "orders", 0, "meanwhile")
+    with Job(cluster, "orders") as job:
+        job.await_values("retained", "meanwhile")
+
+
 def test_a_standby_copies_a_start_which_admin_tools_do_not_list(start_cluster):
     source, standby = start_with_orders(start_cluster, 2), start_cluster(1, 1, settings=SETTINGS)
     with Job(source, "orders") as job:

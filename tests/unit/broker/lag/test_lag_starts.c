@@ -47,3 +47,20 @@ TEST(a_member_that_has_had_no_time_to_fetch_is_not_taken_for_another_client_of_i
     p.history.owned_wall_ms = NOW_MS;
     assert_int_equal(lag_starts_waiting_offset(&group, &p), -1);
 }
+
+TEST(an_overtaken_group_resumes_at_the_log_start_only_after_its_member_has_skipped_further)
+{
+    struct lag_partition p = waiting();
+    p.committed_offset = 3;
+    assert_false(lag_starts_has_skipped_retained(&p));
+
+    /* The member has got the error, and has stopped. */
+    p.reading = (struct lag_reading){ .skipped_from = 3, .skipped_to = 10, .first_offset = -1 };
+    assert_false(lag_starts_has_skipped_retained(&p));
+
+    p.reading.first_offset = p.reading.skipped_to = END;
+    assert_true(lag_starts_has_skipped_retained(&p));
+
+    p.committed_offset = 5; /* That fetch was for an earlier commit. */
+    assert_false(lag_starts_has_skipped_retained(&p));
+}
