@@ -7,6 +7,8 @@
  *   can move on to the next chunk. */
 #include "proto/record_scan.h"
 
+#include <string.h>
+
 #define STEP static inline __attribute__((always_inline))
 #define RARELY(condition) __builtin_expect(!!(condition), 0)
 
@@ -19,6 +21,7 @@ struct cursor {
 struct fields {
     uint8_t attributes;
     uint64_t timestamp_delta, offset_delta, key_length; /* zigzag encoded */
+    bool has_own_header;
 };
 
 enum { ZIGZAG_NULL = 1 }; /* the length -1 */
@@ -92,22 +95,40 @@ STEP bool skip_nullable(struct cursor *c, uint64_t *zigzag_length)
     return *zigzag_length & 1 ? *zigzag_length == ZIGZAG_NULL : skip(c, *zigzag_length >> 1);
 }
 
+STEP bool skip_header_key(struct cursor *c, uint64_t n, struct fields *f)
+{
+    static const char prefix[] = "flotilla-";
+    enum { PREFIX_BYTES = sizeof prefix - 1 };
+    if (n < PREFIX_BYTES) return skip(c, n);
+    if (c->chunks == NULL) {
+        if (!skip(c, n)) return false;
+        if (RARELY(memcmp(c->at - n, prefix, PREFIX_BYTES) == 0)) f->has_own_header = true;
+        return true;
+    }
+    uint8_t start[PREFIX_BYTES];
+    for (size_t i = 0; i < PREFIX_BYTES; i++)
+        if (!take_byte(c, &start[i])) return false;
+    f->has_own_header |= memcmp(start, prefix, PREFIX_BYTES) == 0;
+    return skip(c, n - PREFIX_BYTES);
+}
+
 STEP bool scan_fields(struct cursor *c, struct fields *f)
 {
     uint64_t n, headers_n;
+    f->has_own_header = false;
     if (!take_byte(c, &f->attributes) || !take_varint(c, 64, &f->timestamp_delta) ||
         !take_varint(c, 32, &f->offset_delta) || !skip_nullable(c, &f->key_length) ||
         !skip_nullable(c, &n) || !take_count(c, &headers_n))
         return false;
     for (; headers_n > 0; headers_n--)
-        if (!take_count(c, &n) || !skip(c, n) || !skip_nullable(c, &n)) return false;
+        if (!take_count(c, &n) || !skip_header_key(c, n, f) || !skip_nullable(c, &n)) return false;
     return true;
 }
 
 struct totals {
     uint64_t records_n, record_bytes_max;
     int64_t min_delta_ms, max_delta_ms;
-    bool has_null_key;
+    bool has_null_key, has_own_header;
 };
 
 STEP void add_record(struct totals *t, const struct fields *f, uint64_t size_bytes)
@@ -117,6 +138,7 @@ STEP void add_record(struct totals *t, const struct fields *f, uint64_t size_byt
     if (delta_ms > t->max_delta_ms) t->max_delta_ms = delta_ms;
     if (size_bytes > t->record_bytes_max) t->record_bytes_max = size_bytes;
     if (f->key_length == ZIGZAG_NULL) t->has_null_key = true;
+    if (f->has_own_header) t->has_own_header = true;
     t->records_n++;
 }
 
@@ -173,6 +195,7 @@ bool record_scan(const struct record_batch *batch, struct record_chunks chunks,
     out->size_bytes = c.end_position;
     out->record_bytes_max = (uint32_t)t.record_bytes_max;
     out->has_null_key = t.has_null_key;
+    out->has_own_header = t.has_own_header;
     int64_t base_ms = batch->base_timestamp_ms;
     return c.at == c.end && !next_chunk(&c) &&
            !__builtin_add_overflow(base_ms, t.min_delta_ms, &out->min_timestamp_ms) &&

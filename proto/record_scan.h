@@ -21,6 +21,7 @@ struct record_summary {
     /* These are the records' own timestamps, also in a batch with BATCH_LOG_APPEND_TIME. */
     int64_t min_timestamp_ms, max_timestamp_ms;
     bool has_null_key;
+    bool has_own_header; /* whose name begins with "flotilla-" */
     bool has_consecutive_offsets;
     uint8_t attribute_bits; /* that any record has set */
 };

@@ -8,6 +8,8 @@
 #include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/compress/recompress.h"
+#include "common/config/sqs_queue.h"
+#include "common/config/staging_topic.h"
 #include "proto/allowed_schemas.h"
 #include "proto/record.h"
 
@@ -82,9 +84,27 @@ static bool has_dedup_header(const struct record *r)
     return !slice_is_null(h.id) || h.fault != NULL;
 }
 
-static void check_record(const struct record *r, int32_t index, const struct topic_config *config,
-                         int64_t now_ms, struct batch_verdict *v)
+/* A check request keeps the header of its half message, and a client may copy it to another topic. */
+static bool asks_for_staging(const struct record *r)
 {
+    bool is_half = false, is_check = false;
+    struct reader headers = reader_of(r->headers);
+    for (struct record_header h; record_header_next(&headers, &h);) {
+        if (slice_equal_text(h.key, HEADER_DELAY_MS) ||
+            slice_equal_text(h.key, HEADER_DELIVER_AT) || slice_equal_text(h.key, HEADER_COMMIT) ||
+            slice_equal_text(h.key, HEADER_CANCEL))
+            return true;
+        is_half |= slice_equal_text(h.key, HEADER_HALF);
+        is_check |= slice_equal_text(h.key, HEADER_CHECK_COUNT);
+    }
+    return is_half && !is_check;
+}
+
+static void check_record(const struct record *r, int32_t index, const struct batch_validation *how,
+                         struct batch_verdict *v)
+{
+    const struct topic_config *config = how->config;
+    int64_t now_ms = how->now_ms;
     bool has_time = !config->is_log_append_time && r->timestamp_ms != NO_TIMESTAMP;
     if (config->is_compacted && slice_is_null(r->key))
         reject_record(v, index, STATUS_INVALID, "A record for a compacted topic must have a key.");
@@ -92,6 +112,11 @@ static void check_record(const struct record *r, int32_t index, const struct top
         reject_record(v, index, STATUS_INVALID,
                       "Only the HTTP API deduplicates by the header " HEADER_DEDUP_ID ". Remove "
                       "the header, and use an idempotent producer.");
+    else if (!how->rule.is_staging && asks_for_staging(r))
+        reject_record(
+            v, index, STATUS_INVALID,
+            "A record has a header that delays, holds, commits or cancels a message, but "
+            "this is no staging topic. Write to one that was created with " STAGING_DELIVER_TO ".");
     else if (has_time && is_later(r->timestamp_ms, now_ms, config->timestamp_after_max_ms))
         reject_record(v, index, STATUS_BAD_TIMESTAMP,
                       "A record's timestamp is further ahead of the broker's clock than "
@@ -107,6 +132,7 @@ static bool may_reject_a_record(const struct record_summary *s, const struct bat
 {
     const struct topic_config *config = how->config;
     if (config->role.deduplicates || (config->is_compacted && s->has_null_key)) return true;
+    if (s->has_own_header && !how->rule.is_staging) return true;
     return !config->is_log_append_time &&
            (is_later(s->max_timestamp_ms, how->now_ms, config->timestamp_after_max_ms) ||
             is_later(how->now_ms, s->min_timestamp_ms, config->timestamp_before_max_ms));
@@ -118,8 +144,7 @@ static void check_records(const struct record_batch *batch, struct slice plain,
     struct record_iterator it;
     struct record r;
     record_iterator_init(&it, batch, plain);
-    for (int32_t index = 0; record_next(&it, &r); index++)
-        check_record(&r, index, how->config, how->now_ms, v);
+    for (int32_t index = 0; record_next(&it, &r); index++) check_record(&r, index, how, v);
     ASSERT(it.status == STATUS_OK); /* record_scan has accepted them */
 }
 
@@ -172,6 +197,14 @@ static void reject_too_big(const struct batch_validation *how, struct batch_verd
                "more than 64 MiB where the broker must hold all records. Send smaller batches.");
 }
 
+/* SQS workers would get only a notice, and delete the record unseen. Compression can bring such a record
+ * below max.message.bytes, whereas an operator who raises that limit has other readers. */
+static bool is_too_large_for_sqs(const struct record_summary *s, const struct topic_config *config)
+{
+    return s->record_bytes_max > SQS_DELIVERED_BYTES_MAX && config->queue_group[0] != '\0' &&
+           config->max_message_bytes <= SQS_DELIVERED_BYTES_MAX;
+}
+
 static void check_structure(const struct record_batch *batch, const struct batch_scan *scan,
                             const struct batch_validation *how, struct batch_verdict *v)
 {
@@ -195,6 +228,10 @@ static void check_structure(const struct record_batch *batch, const struct batch
              s->record_bytes_max > how->config->max_decompressed_bytes)
         reject(v, STATUS_INVALID,
                "A decompressed record is larger than max.decompressed.message.bytes.");
+    else if (is_too_large_for_sqs(s, how->config))
+        reject(v, STATUS_INVALID,
+               "A decompressed record is larger than 2 MiB, so the queue's SQS clients could not "
+               "receive it.");
 }
 
 /* A default librdkafka consumer triples its buffer for zstd up to 100 MB, so it is certain to read only

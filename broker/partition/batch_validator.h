@@ -35,7 +35,7 @@ struct batch_verdict {
 
 struct schema_rule {
     struct allowed_schemas *allowed; /* NULL: there is no rule */
-    bool is_staging;                 /* commands are exempt, because they are not delivered */
+    bool is_staging;                 /* also without a rule; commands are exempt from it */
 };
 
 struct batch_validation {

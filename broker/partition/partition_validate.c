@@ -58,9 +58,8 @@ static void on_validated(struct env_job *job);
 static struct schema_rule schema_rule_of(const struct partition_append *a)
 {
     struct schema_directory *d = a->schemas.directory;
-    if (d == NULL) return (struct schema_rule){ 0 };
     struct uuid topic_id = a->partition->spec.id.topic_id;
-    return (struct schema_rule){ .allowed = d->find(d, topic_id),
+    return (struct schema_rule){ .allowed = d != NULL ? d->find(d, topic_id) : NULL,
                                  .is_staging = is_staging_topic(topic_id) };
 }
 

@@ -2,6 +2,8 @@
 #ifndef FLOTILLA_BROKER_SQS_SQS_LIMITS_H
 #define FLOTILLA_BROKER_SQS_SQS_LIMITS_H
 
+#include "common/config/sqs_queue.h"
+
 /* Flotilla has no accounts or regions, but clients expect them in URLs and ARNs. */
 #define SQS_ACCOUNT "000000000000"
 #define SQS_DEFAULT_REGION "us-east-1"
@@ -26,8 +28,7 @@ enum {
     SQS_TRACE_HEADER_MAX = 4096,
     /* The largest batch of messages, with the headers that are added to them. */
     SQS_RECORD_BATCH_BYTES_MAX = SQS_MESSAGE_BYTES_MAX + 128 * 1024,
-    /* Kafka producers are not bound by Amazon's limits, so these bound a response. */
-    SQS_DELIVERED_BYTES_MAX = 2 * SQS_MESSAGE_BYTES_MAX,
+    /* Kafka producers are not bound by Amazon's limits, so this bounds a response. */
     SQS_DELIVERED_ATTRIBUTES_MAX = 64,
 };
 

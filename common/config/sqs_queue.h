@@ -8,6 +8,8 @@
 
 /* The max.message.bytes of a new queue's topic. */
 #define SQS_QUEUE_MAX_MESSAGE_BYTES 1179648
+/* The largest record that SQS clients receive. Kafka producers are not bound by Amazon's limit. */
+enum { SQS_DELIVERED_BYTES_MAX = 2 * 1024 * 1024 };
 
 #define SQS_SETTING_PREFIX "flotilla.queue.sqs."
 #define SQS_SETTING_CONTENT_DEDUP SQS_SETTING_PREFIX "content.deduplication"

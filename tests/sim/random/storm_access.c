@@ -158,8 +158,9 @@ static int16_t produce(struct storm *s, const char *topic, uint32_t delayed)
     struct staged_record records[1 + DELAYED];
     for (uint32_t i = 0; i <= delayed; i++) {
         snprintf(delays[i], sizeof delays[i], "%u", i * DELAY_STEP_MS);
-        records[i] = (struct staged_record){ .value = delays[i],
-                                             .headers = { { HEADER_DELAY_MS, delays[i] } } };
+        records[i] =
+            (struct staged_record){ .value = delays[i],
+                                    .headers = { { i > 0 ? HEADER_DELAY_MS : NULL, delays[i] } } };
     }
     struct buf *batch = staged_batch_new(records, 1 + delayed, RECORD_BATCH_PLAIN);
     struct piece piece = { batch, buf_slice(batch) };

@@ -35,6 +35,9 @@ static bool summarize_with_iterator(const struct record_batch *batch, struct rec
         if (it.record_bytes > s->record_bytes_max) s->record_bytes_max = it.record_bytes;
         s->has_null_key |= slice_is_null(r.key);
         s->has_consecutive_offsets &= r.offset == offset;
+        struct reader headers = reader_of(r.headers);
+        for (struct record_header h; record_header_next(&headers, &h);)
+            s->has_own_header |= slice_has_prefix(h.key, "flotilla-");
     }
     return it.status == STATUS_OK;
 }
@@ -55,6 +58,7 @@ static bool assert_agreement(const struct record_batch *batch, size_t chunk_byte
     assert_int_equal(found.min_timestamp_ms, expected.min_timestamp_ms);
     assert_int_equal(found.max_timestamp_ms, expected.max_timestamp_ms);
     assert_int_equal(found.has_null_key, expected.has_null_key);
+    assert_int_equal(found.has_own_header, expected.has_own_header);
     assert_int_equal(found.has_consecutive_offsets, expected.has_consecutive_offsets);
     return true;
 }
@@ -67,8 +71,8 @@ static struct buf *sample(struct record_batch *view)
         { .timestamp_ms = INT64_MAX,
           .key = slice_of_text(""),
           .value = SLICE_NULL,
-          .headers_n = 2,
-          .headers = slice_of_text("\2h\2x\2i\1") },
+          .headers_n = 3,
+          .headers = slice_of_text("\2h\2x\26flotilla-id\1\2i\1") },
         { .timestamp_ms = -1, .key = slice_of_text("k"), .value = slice_of(long_value, 70) },
     };
     struct buf *batch = record_batch_new(NULL, records, 3, RECORD_BATCH_PLAIN);

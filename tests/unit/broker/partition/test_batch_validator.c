@@ -3,6 +3,7 @@
 #include "broker/partition/batch_validator.h"
 #include "common/compress/decompressor.h"
 #include "common/compress/recompress.h"
+#include "common/config/staging_topic.h"
 #include "proto/record.h"
 #include "tests/lib/c/test.h"
 
@@ -293,4 +294,47 @@ TEST(size_limits_apply_to_decompressed_records)
     config.compression = TOPIC_COMPRESSION_NONE;
     config.max_message_bytes = 1000;
     assert_int_equal(validate(batch_of(CODEC_GZIP, &r, 1), &config).result, STATUS_TOO_BIG);
+}
+
+static enum status result_with_headers(unsigned codec, const char *first, const char *second)
+{
+    struct topic_config config = topic_config_default();
+    struct writer w;
+    writer_init(&w, NULL);
+    record_header_encode(&w, slice_of_text(first), slice_of_text("1"));
+    record_header_encode(&w, slice_of_text(second), slice_of_text("1"));
+    struct buf *headers = writer_finish_buf(&w);
+    struct record r = keyed(now_ms);
+    r.headers = buf_slice(headers);
+    r.headers_n = 2;
+    struct batch_verdict v = validate(batch_of(codec, &r, 1), &config);
+    buf_unref(headers);
+    free(v.faults);
+    return v.result;
+}
+
+TEST(an_ordinary_topic_refuses_staging_headers_but_takes_copies_of_what_the_broker_has_delivered)
+{
+    const char *refused[] = { HEADER_DELAY_MS, HEADER_DELIVER_AT, HEADER_HALF, HEADER_COMMIT,
+                              HEADER_CANCEL };
+    for (unsigned codec = CODEC_NONE; codec <= CODEC_ZSTD; codec++) {
+        for (size_t i = 0; i < sizeof refused / sizeof *refused; i++)
+            assert_int_equal(result_with_headers(codec, "trace", refused[i]), STATUS_INVALID);
+        assert_int_equal(result_with_headers(codec, HEADER_ID, HEADER_OUTCOME), STATUS_OK);
+        assert_int_equal(result_with_headers(codec, HEADER_HALF, HEADER_CHECK_COUNT), STATUS_OK);
+    }
+}
+
+TEST(an_sqs_queue_refuses_a_record_that_only_compression_has_made_small_enough)
+{
+    struct topic_config config = topic_config_default();
+    struct record r = keyed(now_ms);
+    void *zeros = calloc(1, MIB(3));
+    r.value = slice_of(zeros, MIB(3));
+    assert_int_equal(validate(batch_of(CODEC_ZSTD, &r, 1), &config).result, STATUS_OK);
+    strcpy(config.queue_group, "q.sqs");
+    assert_int_equal(validate(batch_of(CODEC_ZSTD, &r, 1), &config).result, STATUS_INVALID);
+    config.max_message_bytes = MIB(4);
+    assert_int_equal(validate(batch_of(CODEC_ZSTD, &r, 1), &config).result, STATUS_OK);
+    free(zeros);
 }
