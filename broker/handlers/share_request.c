@@ -6,6 +6,7 @@
 #include "broker/share/share_limits.h"
 #include "broker/share/share_service.h"
 #include "common/config/group.h"
+#include "proto/share_member.h"
 
 /* ---- the group and the session ---- */
 
@@ -191,6 +192,7 @@ void share_request_acknowledge(struct share_request *sr, struct share_session *s
     struct share_pace_acks sum = { 0 };
     for (size_t i = 0; i < sr->parts_n; i++) {
         struct share_part *part = &sr->parts[i];
+        part->acks.is_from_cli = slice_has_prefix(session->member_id, CLI_MEMBER_PREFIX);
         if (part->acks.n > 0 && part->ack_error.code == KAFKA_NONE)
             acknowledge(part, session->holder_id, &sum);
     }

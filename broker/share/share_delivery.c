@@ -613,6 +613,7 @@ struct share_ack_result share_acknowledge(struct share_delivery *d, uint64_t hol
     share_writer_begin_atomic(&d->owner->writer);
     struct share_hold renewal = share_lock_now(d, holder_id);
     bool has_written = false;
+    if (acks.is_from_cli) share_writer_begin_dismissal(&d->owner->writer);
     for (size_t i = 0; i < acks.n; i++) {
         size_t at = share_window_search(w, acks.at[i].first_offset);
         for (; at < w->n && w->records[at].offset <= acks.at[i].last_offset; at++) {
@@ -622,6 +623,7 @@ struct share_ack_result share_acknowledge(struct share_delivery *d, uint64_t hol
             share_count(d, (enum share_counter)type, 1);
         }
     }
+    share_writer_end_dismissal(&d->owner->writer);
     if (has_written) share_writer_wait(&d->owner->writer, commit);
     share_delivery_settle(d);
     return (struct share_ack_result){ .is_committing = has_written };

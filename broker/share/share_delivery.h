@@ -102,6 +102,7 @@ struct share_ack {
 struct share_acks {
     const struct share_ack *at;
     size_t n;
+    bool is_from_cli; /* see proto/share_member.h */
 };
 
 /* NULL if they are well formed, otherwise what is wrong. */

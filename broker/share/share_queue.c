@@ -193,6 +193,7 @@ enum share_queue_progress share_queue_purge(struct share_delivery *d, int64_t en
 {
     struct share_window *w = &d->window;
     bool is_done = d->state->frontier >= end_offset;
+    share_writer_begin_dismissal(&d->owner->writer);
     for (size_t i = 0; i < w->n && w->records[i].offset < end_offset; i++) {
         struct share_record *r = &w->records[i];
         if (r->phase == SHARE_FINISHED) continue;
@@ -200,5 +201,6 @@ enum share_queue_progress share_queue_purge(struct share_delivery *d, int64_t en
         if (r->phase != SHARE_WRITING) share_delivery_finish(d, r);
     }
     if (w->end_offset < end_offset) share_delivery_skip_to(d, end_offset);
+    share_writer_end_dismissal(&d->owner->writer);
     return is_done ? SHARE_QUEUE_UNCHANGED : SHARE_QUEUE_BUSY;
 }

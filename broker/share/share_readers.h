@@ -1,8 +1,8 @@
 /* Finds the history of a partition, which a share group without share.auto.offset.reset leaves out:
  *
  * 1. It is what other share groups have finished, including deleted ones. A record that was only
- *    delivered is no history. Neither is the work of a connected group in its first minute, so
- *    services that start together all get the backlog.
+ *    delivered, purged, or acknowledged by `flotilla consume` is no history. Neither is the work
+ *    of a connected group in its first minute, so services that start together all get the backlog.
  * 2. If no share group has used the partition, it ends at the highest commit of a consumer group,
  *    apart from the commits of `flotilla consume`.
  *

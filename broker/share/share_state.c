@@ -6,6 +6,7 @@
 
 /* Far longer than a call can be delayed between two brokers. */
 enum { DELETED_GROUP_KEPT_MS = 3600 * 1000 };
+enum { DISMISSED_RANGES_MAX = 64 };
 
 static bool is_deleted(const struct share_group_state *g)
 {
@@ -68,6 +69,7 @@ static void group_remove(struct share_state *s, struct share_group_state *g)
     s->group_ids_bytes -= g->group_id.n;
     HASH_DEL(s->groups, g);
     free(g->ranges.at);
+    offset_set_close(&g->dismissed);
     free(g);
 }
 
@@ -128,6 +130,11 @@ struct offset_set share_group_finished(const struct share_group_state *g, uint64
 bool share_group_add_history(const struct share_group_state *g, struct offset_set *history)
 {
     struct offset_set finished = share_group_finished(g, 0);
+    struct offset_set left = offset_set_complement(&finished, 0, (uint64_t)g->frontier);
+    offset_set_add_all(&left, &g->dismissed);
+    offset_set_close(&finished);
+    finished = offset_set_complement(&left, 0, (uint64_t)g->frontier);
+    offset_set_close(&left);
     bool counts = g->skipped_offset == 0 || offset_set_end(&finished) > (uint64_t)g->skipped_offset;
     if (counts) offset_set_add_all(history, &finished);
     offset_set_close(&finished);
@@ -225,6 +232,35 @@ bool share_change_is_valid(const struct share_change *change)
            share_ranges_are_valid(&change->ranges);
 }
 
+/* A later group then repeats the records in that gap, which is better than skipping dismissed ones. */
+static void close_smallest_gap(struct offset_set *s)
+{
+    size_t best = 1;
+    for (size_t i = 2; i < s->n; i++)
+        if (s->at[i].first - s->at[i - 1].end < s->at[best].first - s->at[best - 1].end) best = i;
+    s->at[best - 1].end = s->at[best].end;
+    s->n--;
+    memmove(&s->at[best], &s->at[best + 1], (s->n - best) * sizeof *s->at);
+}
+
+static void dismiss(struct share_group_state *g, const struct share_range_array *updates)
+{
+    for (const struct share_range *u = updates->at; u < updates->at + updates->n; u++) {
+        if (u->outcome != SHARE_OUTCOME_FINISHED) continue;
+        struct offset_set_range range = { (uint64_t)u->first_offset, (uint64_t)u->end_offset };
+        offset_set_add_all(&g->dismissed, &(struct offset_set){ .at = &range, .n = 1 });
+        if (g->dismissed.n > DISMISSED_RANGES_MAX) close_smallest_gap(&g->dismissed);
+    }
+}
+
+/* The group gets the records from that offset on again. */
+static void undismiss_from(struct share_group_state *g, uint64_t offset)
+{
+    struct offset_set *s = &g->dismissed;
+    while (s->n > 0 && s->at[s->n - 1].first >= offset) s->n--;
+    if (offset_set_end(s) > offset) s->at[s->n - 1].end = offset;
+}
+
 static void replace(struct share_group_state *g, const struct share_change *change, int64_t time_ms)
 {
     free(g->ranges.at);
@@ -232,6 +268,7 @@ static void replace(struct share_group_state *g, const struct share_change *chan
     g->generation = change->epoch;
     g->skipped_offset = change->is_skip ? change->start_offset : 0;
     g->frontier = change->start_offset;
+    undismiss_from(g, change->kind == SHARE_CHANGE_KIND_RESET ? (uint64_t)change->start_offset : 0);
     g->deleted_at_ms = change->kind == SHARE_CHANGE_KIND_DELETE ? time_ms : -1;
 }
 
@@ -269,6 +306,7 @@ enum share_effect share_state_apply(struct share_state *s, const struct share_ch
     if (change->kind == SHARE_CHANGE_KIND_UPDATE) {
         if (g == NULL || is_deleted(g) || g->generation != change->epoch) return SHARE_IGNORED;
         update(g, &change->ranges);
+        if (change->is_dismissal && change->ranges.n > 0) dismiss(g, &change->ranges);
         return SHARE_UPDATED;
     }
     if (time_ms < 0) time_ms = 0;
@@ -295,7 +333,7 @@ static uint8_t format_of(const struct share_state *s)
 {
     if (s->has_history) return SHARE_FORMAT_HISTORY;
     for (const struct share_group_state *g = s->groups; g != NULL; g = g->hh.next)
-        if (g->skipped_offset > 0) return SHARE_FORMAT_HISTORY;
+        if (g->skipped_offset > 0 || g->dismissed.n > 0) return SHARE_FORMAT_HISTORY;
     if (s->discarded.n > 0) return SHARE_FORMAT_DISCARDS;
     if (s->queue_version != 0) return SHARE_FORMAT_HOLDS;
     for (const struct share_group_state *g = s->groups; g != NULL; g = g->hh.next) {
@@ -319,7 +357,10 @@ struct buf *share_state_save(const struct share_state *s)
     snapshot.has_history = s->has_history;
     snapshot.groups.at = calloc(HASH_COUNT(s->groups) + 1, sizeof *snapshot.groups.at);
     ASSERT(snapshot.groups.at != NULL);
-    for (const struct share_group_state *g = s->groups; g != NULL; g = g->hh.next)
+    struct buf *dismissed[SHARE_GROUPS_MAX];
+    for (const struct share_group_state *g = s->groups; g != NULL; g = g->hh.next) {
+        struct buf *encoded = offset_set_encode(&g->dismissed, UINT64_MAX, SIZE_MAX);
+        dismissed[snapshot.groups.n] = encoded;
         snapshot.groups.at[snapshot.groups.n++] = (struct share_snapshot_group){
             .group_id = g->group_id,
             .state_epoch = g->state_epoch,
@@ -327,11 +368,14 @@ struct buf *share_state_save(const struct share_state *s)
             .deleted_at_ms = g->deleted_at_ms,
             .frontier = g->frontier,
             .skipped_offset = g->skipped_offset,
+            .dismissed = encoded != NULL ? buf_slice(encoded) : slice_of_text(""),
             .ranges = { .at = g->ranges.at, .n = (uint32_t)g->ranges.n },
         };
+    }
     struct writer w;
     writer_init(&w, NULL);
     share_snapshot_encode(&w, snapshot.version, &snapshot);
+    for (uint32_t i = 0; i < snapshot.groups.n; i++) buf_unref(dismissed[i]);
     free(snapshot.groups.at);
     buf_unref(discarded);
     buf_unref(history);
@@ -355,6 +399,16 @@ static bool saved_group_is_valid(const struct share_snapshot_group *saved)
     return unfinished <= SHARE_UNFINISHED_MAX;
 }
 
+/* offset_set_decode skips what is malformed, so the set must encode to the same bytes again. */
+static bool load_offsets(struct offset_set *out, struct slice saved)
+{
+    *out = offset_set_decode(saved);
+    struct buf *again = offset_set_encode(out, UINT64_MAX, SIZE_MAX);
+    bool is_intact = again == NULL ? saved.n == 0 : slice_equal(buf_slice(again), saved);
+    buf_unref(again);
+    return is_intact;
+}
+
 static bool load_group(struct share_state *s, const struct share_snapshot_group *saved)
 {
     if (!saved_group_is_valid(saved) || find(s, saved->group_id) != NULL ||
@@ -367,17 +421,7 @@ static bool load_group(struct share_state *s, const struct share_snapshot_group 
     g->skipped_offset = saved->skipped_offset;
     g->frontier = saved->frontier;
     splice(g, 0, 0, &(struct share_ranges){ .at = saved->ranges.at, .n = saved->ranges.n });
-    return true;
-}
-
-/* offset_set_decode skips what is malformed, so the set must encode to the same bytes again. */
-static bool load_offsets(struct offset_set *out, struct slice saved)
-{
-    *out = offset_set_decode(saved);
-    struct buf *again = offset_set_encode(out, UINT64_MAX, SIZE_MAX);
-    bool is_intact = again == NULL ? saved.n == 0 : slice_equal(buf_slice(again), saved);
-    buf_unref(again);
-    return is_intact;
+    return load_offsets(&g->dismissed, saved->dismissed) && g->dismissed.n <= DISMISSED_RANGES_MAX;
 }
 
 enum status share_state_load(struct share_state *s, struct slice bytes)

@@ -25,6 +25,9 @@ struct share_group_state {
     int64_t frontier;
     /* Its setting made the group begin here, above the log start; otherwise 0. */
     int64_t skipped_offset;
+    /* It has finished these records by a purge or through the CLI, so later groups still get them. The
+     * set has few ranges, and may therefore include other records between those. */
+    struct offset_set dismissed;
     /* Ascending and never `finished`. Ranges that touch differ in their state. */
     struct share_ranges ranges;
     /* private */
@@ -67,7 +70,7 @@ struct share_ranges share_ranges_of_finished(const struct offset_set *offsets);
 const struct share_range *share_group_range_at(const struct share_group_state *g, int64_t offset);
 /* The offsets from first_offset on that the group has finished. The caller closes the result. */
 struct offset_set share_group_finished(const struct share_group_state *g, uint64_t first_offset);
-/* Adds all of them, unless the group has only skipped records: then it returns false. */
+/* Adds those that were not dismissed, unless the group has only skipped records: then it returns false. */
 bool share_group_add_history(const struct share_group_state *g, struct offset_set *history);
 
 static inline bool share_outcome_is_archiving(enum share_outcome outcome)

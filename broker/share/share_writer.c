@@ -4,6 +4,7 @@
 
 #include "broker/partition/partition_extension.h"
 #include "broker/share/share_state.h"
+#include "common/base/feature_level.h"
 
 enum {
     /* Upper bounds of the encoded sizes. */
@@ -111,6 +112,17 @@ void share_writer_begin_atomic(struct share_writer *w)
     (void)write_below(w, ENTRY_BYTES_ENOUGH);
 }
 
+void share_writer_begin_dismissal(struct share_writer *w)
+{
+    ASSERT(!w->is_dismissing);
+    w->is_dismissing = cluster_feature_level(w->cluster) >= FEATURE_LEVEL_8;
+}
+
+void share_writer_end_dismissal(struct share_writer *w)
+{
+    w->is_dismissing = false;
+}
+
 void share_writer_replace(struct share_writer *w, const struct share_change *change)
 {
     ASSERT(change->kind != SHARE_CHANGE_KIND_UPDATE &&
@@ -150,10 +162,13 @@ void share_writer_update(struct share_writer *w, struct slice group_id, int64_t 
     struct share_write *write = write_below(w, ENTRY_BYTES_MAX);
     struct queued_change *last =
         write->changes_n > 0 ? &write->changes[write->changes_n - 1] : NULL;
-    if (last == NULL || !is_continued_by(last, group_id, generation, range.first_offset))
+    if (last == NULL || last->change.is_dismissal != w->is_dismissing ||
+        !is_continued_by(last, group_id, generation, range.first_offset))
         last = add_change(write, &(struct share_change){ .kind = SHARE_CHANGE_KIND_UPDATE,
                                                          .group_id = group_id,
-                                                         .epoch = generation });
+                                                         .epoch = generation,
+                                                         .is_dismissal = w->is_dismissing });
+    if (w->is_dismissing) write->format = SHARE_FORMAT_HISTORY;
     if (share_outcome_is_hold(range.outcome) && write->format < SHARE_FORMAT_HOLDS)
         write->format = SHARE_FORMAT_HOLDS;
     size_t ranges_n = last->ranges.n;

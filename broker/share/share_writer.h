@@ -17,6 +17,7 @@ struct share_writer {
     struct list queued, proposed; /* struct share_write, oldest first */
     struct env_deferred flush;
     struct env_timer retry_timer;
+    bool is_dismissing;
 };
 
 /* Waits until the changes so far are committed and applied. */
@@ -50,6 +51,10 @@ static inline bool share_writer_is_flushed(const struct share_writer *w)
 void share_writer_begin_atomic(struct share_writer *w);
 void share_writer_update(struct share_writer *w, struct slice group_id, int64_t generation,
                          struct share_range range);
+/* The records that the updates between these two calls finish are dismissed (share_state.h), from
+ * feature level 8. */
+void share_writer_begin_dismissal(struct share_writer *w);
+void share_writer_end_dismissal(struct share_writer *w);
 /* Initialize, reset or delete. Only a reset may have ranges. */
 void share_writer_replace(struct share_writer *w, const struct share_change *change);
 /* An entry without changes, which sets the state's queue_version. */

@@ -64,3 +64,27 @@ def test_trim_to_a_time_in_microseconds_deletes_nothing(shared_cluster):
     done = shared_cluster.run("topic", "trim", "kept", "--to", "@1577836800000000")
     assert done.returncode == 2
     assert shared_cluster.flotilla("consume", "kept") == "x\n"
+
+
+def test_a_delay_for_an_ordinary_topic_is_refused_and_so_is_taking_that_for_a_staging_topic(shared_cluster, staging):
+    shared_cluster.flotilla("topic", "create", "timed.early", "--wait")
+    done = shared_cluster.run("produce", "timed.early", "--header", "flotilla-delay-ms=3600000", stdin="x\n")
+    assert done.returncode == 1 and "no staging topic" in done.stderr
+    assert shared_cluster.flotilla("consume", "timed.early") == ""
+    done = shared_cluster.run("topic", "create", "timed.early", "--deliver-to", "timed", "--if-not-exists")
+    assert done.returncode != 0 and "cannot become one" in done.stderr
+    shared_cluster.flotilla("topic", "create", staging, "--deliver-to", "timed", "--if-not-exists")
+
+
+@pytest.mark.parametrize("other", ["trial", "deleted-trial", "purge"])
+def test_a_trial_or_a_purge_takes_no_job_from_a_later_group(shared_cluster, other):
+    shared_cluster.flotilla("topic", "create", other, "--partitions", 1, "--wait")
+    shared_cluster.flotilla("produce", other, stdin="a\nb\n")
+    if other == "purge":
+        shared_cluster.flotilla("group", "reset", other, other, "--share", "--to", "beginning")
+        shared_cluster.flotilla("queue", "purge", other, "--yes")
+    seen = shared_cluster.flotilla("consume", other, "--share", other).split()
+    assert seen == ([] if other == "purge" else ["a", "b"])
+    if other == "deleted-trial":
+        shared_cluster.flotilla("group", "delete", other, "--yes")
+    assert shared_cluster.flotilla("consume", other, "--share", f"after-{other}").split() == ["a", "b"]

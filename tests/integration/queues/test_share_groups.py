@@ -55,14 +55,17 @@ def test_each_record_goes_to_one_consumer_and_the_group_commands_follow(cluster)
     assert (describe(cluster, "jobs")["type"], describe(cluster, "jobs")["lag"]) == ("share", 3)
 
 
-def test_a_default_group_ignores_a_look_and_repeats_nothing_after_its_deletion(cluster):
+def test_a_default_group_ignores_a_look_and_repeats_only_what_the_cli_took_after_its_deletion(cluster):
     cluster.flotilla("topic", "create", "looked", "--partitions", 1, "--wait", *PATIENCE)
     cluster.flotilla("produce", "looked", *PATIENCE, stdin="a\nb\nc")
     look = cluster.flotilla("consume", "looked", "--group", "debug", "--from", "beginning", *PATIENCE)
     assert look.split() == ["a", "b", "c"]
     assert cluster.flotilla("consume", "looked", "--share", "looked", "--count", 2, *PATIENCE).split() == ["a", "b"]
     cluster.flotilla("queue", "delete", "looked", "--yes", *PATIENCE)
-    assert cluster.flotilla("consume", "looked", "--share", "looked", *PATIENCE).split() == ["c"]
+    cluster.flotilla("group", "reset", "looked", "looked", "--share", "--partition", 0, "--to", 1, "--yes", *PATIENCE)
+    assert cluster.flotilla("consume", "looked", "--share", "looked", "--count", 1, *PATIENCE).split() == ["b"]
+    cluster.flotilla("queue", "delete", "looked", "--yes", *PATIENCE)
+    assert cluster.flotilla("consume", "looked", "--share", "looked", *PATIENCE).split() == ["b", "c"]
 
 
 def test_pending_shows_holders_and_retries(cluster):

@@ -15,6 +15,7 @@
 #include "proto/gen/find_coordinator.h"
 #include "proto/gen/offset_commit.h"
 #include "proto/gen/share_fetch.h"
+#include "proto/share_member.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/share_admin.h"
 #include "tests/sim/cluster/share_consumer.h"
@@ -148,6 +149,18 @@ static void subscribe_at_the_end(struct run *r)
     if (draw(r, 2) == 0) share_consumer_delete_offsets(&c);
 }
 
+static void try_with_the_cli(struct run *r)
+{
+    char name[NAME_SIZE];
+    choose_name(r, name);
+    struct share_consumer c = member_of(r, name);
+    c.member = CLI_MEMBER_PREFIX "1";
+    share_consumer_join(&c);
+    share_consumer_accept(&c, JOBS_MAX);
+    share_consumer_leave(&c);
+    if (draw(r, 2) == 0) share_consumer_delete_offsets(&c);
+}
+
 /* A clean stop writes a checkpoint, and after a kill the log is replayed. */
 static void restart_brokers(struct run *r)
 {
@@ -265,6 +278,7 @@ static void run_seed(void *arg, uint64_t seed)
         if (round > 0 && draw(&r, 2) == 0) add_jobs(&r);
         if (round > 0 && draw(&r, 3) == 0) commit_end(&r, "");
         if (draw(&r, 4) == 0) subscribe_at_the_end(&r);
+        if (draw(&r, 4) == 0) try_with_the_cli(&r);
         if (draw(&r, 5) == 0) restart_brokers(&r);
         work(&r, 1 + (int32_t)draw(&r, 12));
         if (draw(&r, 12) == 0) start_two_services(&r);

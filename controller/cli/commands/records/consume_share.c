@@ -26,6 +26,7 @@
 #include "proto/gen/share_fetch.h"
 #include "proto/gen/share_group_heartbeat.h"
 #include "proto/kafka_error.h"
+#include "proto/share_member.h"
 
 enum {
     REQUEST_MS = 10000,
@@ -729,6 +730,7 @@ int consume_share(const struct consume_share_opts *opts)
     ASSERT(m.sources != NULL && topics != NULL);
     env_random(m.cli->opts->env, &id, sizeof id);
     uuid_to_text(id, m.id);
+    memcpy(m.id, CLI_MEMBER_PREFIX, sizeof CLI_MEMBER_PREFIX - 1);
     int failed =
         offsets_open_all(topics, m.sources_n, m.cli, opts->brokers, opts->topics.names, -1);
     for (size_t i = 0; i < m.sources_n; i++)

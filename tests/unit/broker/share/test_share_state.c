@@ -167,6 +167,31 @@ TEST(history_of_a_deleted_group_outlasts_its_epoch_and_is_kept_only_on_request)
     share_state_close(&s);
 }
 
+TEST(dismissed_records_are_no_history_however_scattered_until_a_reset_returns_them)
+{
+    struct share_state s = { 0 };
+    struct offset_set history = { 0 };
+    replace(&s, SHARE_CHANGE_KIND_INITIALIZE, "g", 1, 0);
+    for (int64_t offset = 0; offset < OFFSETS; offset++) {
+        struct share_range range = { .first_offset = offset, .end_offset = offset + 1 };
+        struct share_change change = { .kind = SHARE_CHANGE_KIND_UPDATE,
+                                       .group_id = slice_of_text("g"),
+                                       .epoch = 1,
+                                       .ranges = { .at = &range, .n = 1 },
+                                       .is_dismissal = offset >= 10 && offset % 2 == 0 };
+        assert_int_equal(share_state_apply(&s, &change, 0), SHARE_UPDATED);
+    }
+    assert_int_equal(reload(&s), SHARE_FORMAT_HISTORY);
+    assert_true(share_group_add_history(share_state_find(&s, slice_of_text("g")), &history));
+    assert_int_equal(offset_set_count(&history, 0, 10), 10);
+    for (uint64_t offset = 10; offset < OFFSETS; offset += 2)
+        assert_false(offset_set_has(&history, offset));
+    replace(&s, SHARE_CHANGE_KIND_RESET, "g", 2, 0);
+    assert_int_equal(reload(&s), 0);
+    offset_set_close(&history);
+    share_state_close(&s);
+}
+
 TEST(snapshot_without_groups_keeps_the_queue_version)
 {
     struct share_state s = { .queue_version = 7 };
