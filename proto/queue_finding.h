@@ -19,6 +19,8 @@ enum queue_finding_kind {
     QUEUE_FINDING_FULL_BEHIND_KEYS = 7,
     QUEUE_FINDING_FULL_OF_OTHER_GROUPS = 8,
     QUEUE_FINDING_FULL_OF_RETRIES = 9,
+    /* The topic keeps `records` beyond its inherited retention.ms, because they are unfinished. */
+    QUEUE_FINDING_OVERDUE = 10,
     QUEUE_FINDING_KINDS
 };
 

@@ -5,6 +5,7 @@
 
 #include "broker/mirror/mirror_impl.h"
 #include "broker/mirror/mirror_state.h"
+#include "broker/partition/partition_queue.h"
 #include "common/config/mirror_settings.h"
 #include "common/config/staging_topic.h"
 #include "proto/mirror_selection.h"
@@ -93,6 +94,19 @@ static const char *detail_of(const struct mirror_partition *mp, enum mirror_reas
     return is_failing(mp->copier) ? arena_text(a, slice_of_text(mp->copier->detail)) : NULL;
 }
 
+/* Unfinished jobs explain why the source keeps old records, and stay here as well. */
+static uint64_t expiring_offsets(const struct mirror_partition *mp, uint64_t log_start_offset)
+{
+    const struct partition *p = mp->partition;
+    int64_t wall_ms = env_wall_ms(mp->service->opts.env);
+    struct topic_config limits =
+        mirror_tolerated_retention(partition_spec(p)->config, log_start_offset);
+    uint64_t n = partition_offsets_beyond_retention(p, &limits, wall_ms);
+    if (n == 0 || log_start_offset + n <= partition_first_spared_offset(p)) return n;
+    limits.retention_ms = -1;
+    return partition_offsets_beyond_retention(p, &limits, wall_ms);
+}
+
 static void describe(const struct mirror_partition *mp, const struct stored_mirror_topic *goal,
                      const struct partition_facts *facts, struct arena *a,
                      struct mirror_partition_report *out)
@@ -136,13 +150,9 @@ static void describe(const struct mirror_partition *mp, const struct stored_mirr
         out->lost_from_offset = (int64_t)mp->state.lost_from_offset;
         out->lost_to_offset = (int64_t)mp->state.lost_to_offset;
     }
-    const struct topic_config limits =
-        mirror_tolerated_retention(partition_spec(mp->partition)->config, facts->log_start_offset);
     if (mirror_state_is_mirroring(&mp->state) &&
         !is_staging_topic(partition_spec(mp->partition)->id.topic_id))
-        out->expiring_offsets =
-            (int64_t)partition_offsets_beyond_retention(mp->partition, &limits,
-                                                        env_wall_ms(mp->service->opts.env));
+        out->expiring_offsets = (int64_t)expiring_offsets(mp, facts->log_start_offset);
     if (!has_ended(mp, goal)) return;
     out->copied_offset = out->end_entry_offset = (int64_t)mp->state.end_offset;
     out->source_epoch = mirror_state_last_epoch(&mp->state, mp->state.end_offset);

@@ -219,6 +219,24 @@ static void expire_unfinished(struct partition *p, int64_t wall_ms)
     partition_retain_from(p, start_after_upload(p, start));
 }
 
+/* Lowers `start` to the segment with the first spared record, as far as retention.bytes allows. */
+static uint64_t spare_unfinished(const struct partition *p, uint64_t start, int64_t wall_ms)
+{
+    uint64_t spared = partition_first_spared_offset(p);
+    if (start <= spared) return start;
+    struct topic_config by_size = p->spec.config;
+    by_size.retention_ms = -1;
+    struct retention_age age = partition_retention_age(p, p->spec.config.retention_ms, wall_ms);
+    size_t n;
+    struct rlog_segment_facts *segments = partition_retained_segments(p, &n);
+    uint64_t kept =
+        retention_log_start(segments, n, &p->spec.config, p->log_start_offset, spared, age);
+    kept = retention_log_start(segments, n, &by_size, kept, start, age);
+    free(segments);
+    ASSERT(kept <= start);
+    return kept;
+}
+
 /* Where the leader wants the log to start. */
 static uint64_t wanted_log_start(struct partition *p, int64_t wall_ms)
 {
@@ -259,7 +277,7 @@ void partition_retain(struct partition *p, int64_t wall_ms)
     if (p->spec.config.has_queue_retention || p->spec.config.is_dead_letter_topic ||
         partition_extension(p, EXTENSION_SHARE) != NULL)
         queue_on_retention_check(p, start);
-    if (!partition_may_be_queue(p)) partition_retain_from(p, start);
+    if (!partition_may_be_queue(p)) partition_retain_from(p, spare_unfinished(p, start, wall_ms));
 }
 
 void partition_retain_from(struct partition *p, uint64_t start)

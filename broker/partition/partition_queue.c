@@ -66,6 +66,13 @@ bool queue_has_missed_setting(const struct partition *p)
            extension_type_of(p, EXTENSION_SHARE)->queue_readers->has_missed_setting(state);
 }
 
+uint64_t partition_first_spared_offset(const struct partition *p)
+{
+    const void *state = partition_extension(p, EXTENSION_SHARE);
+    if (state == NULL || p->spec.config.has_queue_retention) return UINT64_MAX;
+    return extension_type_of(p, EXTENSION_SHARE)->queue_readers->first_spared_offset(state);
+}
+
 bool partition_may_be_queue(const struct partition *p)
 {
     return p->spec.config.has_queue_retention || queue_has_missed_setting(p);

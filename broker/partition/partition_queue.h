@@ -10,6 +10,8 @@
 struct queue_readers {
     /* Every share group has finished the records below it. At least the log start offset. */
     uint64_t (*first_unfinished_offset)(const void *state);
+    /* Without queue retention: retention.ms deletes nothing from this offset on. May be UINT64_MAX. */
+    uint64_t (*first_spared_offset)(const void *state);
     /* Adds the offsets that some share group has not finished, up to UINT64_MAX. */
     void (*add_unfinished)(const void *state, struct offset_set *out);
     /* On every replica: the offsets whose records compaction may remove. */
@@ -17,7 +19,8 @@ struct queue_readers {
     /* See partition_queue_follow_source. */
     void (*follow_source)(void *state, struct slice safe, struct slice latest);
     /* Nothing else needs the records below the offset. The extension may pass it, or a lower one,
-     * to partition_retain_from, now or later. */
+     * to partition_retain_from, now or later. Without queue retention, the records below the offset
+     * have expired. */
     void (*on_retention_check)(void *state, uint64_t deletable_offset);
     /* Queue retention has been turned on, or its expiry off, while this replica leads. */
     void (*on_enabled)(void *state);
@@ -44,6 +47,9 @@ enum status partition_admit_staged(struct partition *p, struct partition_append 
 bool partition_may_be_queue(const struct partition *p);
 /* Whether it may be a queue, and no period deletes its unfinished records. */
 bool partition_may_keep_unfinished(const struct partition *p);
+/* An inherited retention.ms spares the records from this offset on, because a share group or a
+ * subscription has not finished them. UINT64_MAX if it spares none. */
+uint64_t partition_first_spared_offset(const struct partition *p);
 /* Whether the backlog has reached retention.bytes. */
 bool partition_queue_is_full(struct partition *p);
 /* Whether the partition would take a redrive's batch now: it is not full, it has enough in-sync

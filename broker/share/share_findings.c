@@ -86,6 +86,25 @@ static void report_backlog(const struct share_partition *sp, struct arena *a,
     (void)queue_findings_add(out, a, &finding);
 }
 
+static void report_overdue(const struct share_partition *sp, struct arena *a,
+                           struct queue_finding_array *out)
+{
+    if (partition_check_writable(sp->partition) != STATUS_OK) return;
+    for (const struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next) {
+        if (!share_retention_is_overdue(sp, d->state)) continue;
+        char group[GROUP_ID_LABEL_SIZE];
+        share_group_text(d, group);
+        struct queue_finding finding = {
+            .kind = QUEUE_FINDING_OVERDUE,
+            .topic = slice_of_text(partition_spec(sp->partition)->topic),
+            .group_id = slice_of_text(group),
+            .is_group_removable = slice_equal_text(d->state->group_id, group),
+            .records = share_counts_of(d).unfinished,
+        };
+        (void)queue_findings_add(out, a, &finding);
+    }
+}
+
 static void report_exhausted(const struct share_partition *sp, struct arena *a,
                              struct queue_finding_array *out)
 {
@@ -207,6 +226,7 @@ static void scan_partitions(struct share_service *s)
     {
         const struct share_partition *sp = LIST_ENTRY(node, struct share_partition, led_node);
         report_backlog(sp, a, out);
+        report_overdue(sp, a, out);
         report_exhausted(sp, a, out);
         report_full_windows(sp, a, out);
         report_unprotected(sp, a, out);

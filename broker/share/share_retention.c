@@ -73,6 +73,48 @@ static uint64_t first_unfinished_offset(const void *state)
     return share_retention_holder(state).offset;
 }
 
+/* ---- topics without queue retention ---- */
+
+/* A topic's own setting is a decision about its jobs, which a default for all topics is not. */
+static bool inherits_retention(const struct share_partition *sp)
+{
+    const struct cluster_topic *t =
+        cluster_topic_by_id(sp->service->opts.cluster, partition_spec(sp->partition)->id.topic_id);
+    for (size_t i = 0; t != NULL && i < t->configs_n; i++)
+        if (strcmp(t->configs[i].name, "retention.ms") == 0 ||
+            strcmp(t->configs[i].name, TOPIC_QUEUE_RETENTION) == 0)
+            return false;
+    return true;
+}
+
+/* SQS reports retention.ms as the period of such a topic's queue, so its messages expire. */
+static uint64_t first_offset_spared_for(const struct share_partition *sp,
+                                        const struct share_group_state *g)
+{
+    return share_is_queue_group(sp->partition, g->group_id) ? UINT64_MAX
+                                                            : (uint64_t)feed_start_offset(g);
+}
+
+static uint64_t first_spared_offset(const void *state)
+{
+    const struct share_partition *sp = state;
+    if (!inherits_retention(sp)) return UINT64_MAX;
+    if (cluster_restores_progress(sp->service->opts.cluster,
+                                  partition_spec(sp->partition)->id.topic_id))
+        return 0;
+    uint64_t offset = feed_first_unforwarded_offset(sp); /* which includes uncommitted resets */
+    for (const struct share_group_state *g = NULL; (g = share_state_next(&sp->state, g)) != NULL;)
+        offset = min_u64(offset, first_offset_spared_for(sp, g));
+    return offset;
+}
+
+bool share_retention_is_overdue(const struct share_partition *sp, const struct share_group_state *g)
+{
+    uint64_t offset =
+        max_u64(first_offset_spared_for(sp, g), partition_next_log_start(sp->partition));
+    return offset < sp->retention.overdue_offset && inherits_retention(sp);
+}
+
 /* ---- step 5 ---- */
 
 /* A reset that has not committed yet precedes the new start in the log. */
@@ -379,6 +421,7 @@ static void on_retention_check(void *state, uint64_t deletable_offset)
     struct partition *p = sp->partition;
     if (!share_partition_leads(sp)) return;
     advance_idle_groups(sp);
+    sp->retention.overdue_offset = partition_may_be_queue(p) ? 0 : deletable_offset;
     if (!partition_spec(p)->config.has_queue_retention) return;
     if (!sp->retention.has_marked_queue) mark_queue(sp);
     watch_progress(sp);
@@ -435,6 +478,7 @@ void share_retention_resign(struct share_partition *sp)
 
 const struct queue_readers share_queue_readers = {
     .first_unfinished_offset = first_unfinished_offset,
+    .first_spared_offset = first_spared_offset,
     .add_unfinished = add_unfinished,
     .discarded = discarded,
     .follow_source = share_discard_follow_source,

@@ -9,6 +9,7 @@
 #include "broker/partition/partition_queue.h"
 #include "broker/share/share_discard.h"
 
+struct share_group_state;
 struct share_partition;
 
 /* Part of struct share_partition. It is all zeros while the replica does not lead. */
@@ -28,6 +29,8 @@ struct share_retention {
     /* The first unfinished offset at the last retention check. */
     uint64_t checked_offset;
     bool was_overdue;
+    /* Without queue retention: the records below it had expired at the last check. */
+    uint64_t overdue_offset;
     bool is_stalled; /* the same offset was overdue at the check before, too */
 };
 
@@ -37,6 +40,9 @@ struct share_holder {
     uint64_t offset;       /* the first that it has not finished; at least the log start offset */
 };
 struct share_holder share_retention_holder(const struct share_partition *sp);
+/* Without queue retention: whether the group keeps records that have expired. */
+bool share_retention_is_overdue(const struct share_partition *sp,
+                                const struct share_group_state *g);
 
 extern const struct queue_readers share_queue_readers;
 /* The log start offset has moved there. */

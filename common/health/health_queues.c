@@ -91,6 +91,30 @@ static void add_abandoned(struct problems *ps, const struct queue *q)
     remedy_give_up(ps, q);
 }
 
+static void add_overdue(struct problems *ps, const struct queue *q)
+{
+    struct slice name = queue_name_before(q->finding->group_id, FEED_GROUP_SUFFIX);
+    const char *subscriber = name.n > 0 ? problems_copy(ps, name) : NULL;
+    if (!problems_add(ps, PROBLEM_QUEUE_ABANDONED, q->topic,
+                      "topic %s grows beyond the default retention.ms: %s", q->topic,
+                      subscriber != NULL
+                          ? problems_text(ps, "its subscriber, queue %s, lacks old records",
+                                          subscriber)
+                          : backlog_text(ps, q)))
+        return;
+    if (subscriber != NULL) {
+        remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE,
+                   "end what holds the subscription back, such as a full queue or a denied owner");
+    } else {
+        remedy_workers(ps, q);
+        if (q->finding->is_group_removable) remedy_give_up(ps, q);
+    }
+    remedy_run(ps, &(struct remedy_command){
+                       "if unfinished records may expire, give the topic a retention of its own",
+                       "topic config", .operands = { q->topic },
+                       .options = { "--set", "retention.ms=7d" }, .is_lossy = true });
+}
+
 /* A subscription has no workers, and its topic cannot become a queue. */
 static void add_overtaken_subscription(struct problems *ps, const struct queue *q,
                                        const char *subscriber)
@@ -204,6 +228,7 @@ void health_of_queues(struct problems *ps, const struct cluster_status_response 
                            own.n > 0 ? problems_copy(ps, own) : NULL };
         if (f->kind == QUEUE_FINDING_FULL) add_full(ps, &q);
         if (f->kind == QUEUE_FINDING_ABANDONED) add_abandoned(ps, &q);
+        if (f->kind == QUEUE_FINDING_OVERDUE) add_overdue(ps, &q);
         if (f->kind == QUEUE_FINDING_EXPIRED) add_expired(ps, &q);
         if (f->kind == QUEUE_FINDING_EXHAUSTED) add_exhausted(ps, &q);
         if (f->kind == QUEUE_FINDING_UNPROTECTED) add_unprotected(ps, &q);

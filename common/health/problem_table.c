@@ -450,8 +450,11 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     [PROBLEM_QUEUE_ABANDONED] = {
         "queue_abandoned", PROBLEM_SEVERITY_WARNING, "topic",
         .meaning = "A topic with queue retention keeps records on a low "
-                   "disk, because a share group makes no progress or none exists.",
-        .remedy = "Start the group's workers, or remove the group from the topic.",
+                   "disk, because a share group makes no progress or none exists. Or another topic "
+                   "keeps records beyond the default `retention.ms`, because a share group or a "
+                   "subscription has not finished them.",
+        .remedy = "Start the group's workers, or remove the group from the topic. For a "
+                  "subscription, end its wait.",
         .page = "reference/queue-retention.md",
     },
     [PROBLEM_QUEUE_RECORDS_EXPIRED] = {

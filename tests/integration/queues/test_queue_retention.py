@@ -217,3 +217,17 @@ def test_a_staging_topic_reports_the_tiering_of_its_target(tmp_path):
         eventually("the broker and the controller report it", lambda: reported() == ["true", "true"], 60)
         done = cluster.run("topic", "config", "later", "--set", "flotilla.queue.retention=true")
         assert "for 'jobs' instead" in done.stderr
+
+
+def test_jobs_beyond_the_default_retention_stay_on_a_standby_and_block_no_promotion(start_cluster):
+    source = start_cluster(settings=[*SETTINGS, "brokers:log.retention.ms=1s"])
+    standby = start_cluster(settings=SETTINGS)
+    source.flotilla("topic", "create", "jobs", "--partitions", 1, "--wait")
+    source.flotilla("group", "reset", "workers", "jobs", "--share", "--to", "beginning")
+    source.flotilla("produce", "jobs", stdin="a\nb\n")
+    await_problem(source, "queue_abandoned")
+    standby.flotilla("mirror", "create", "east", source.bootstrap, "--standby", "--wait", *PATIENCE)
+    standby.flotilla("mirror", "promote", "east", "--yes", *PATIENCE)
+    await_problem(standby, "queue_abandoned")
+    assert work(standby, 2) == ["a", "b"]
+    await_log(standby)
