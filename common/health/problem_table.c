@@ -95,8 +95,8 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .alerting = PAGE_AFTER(10),
         .forbids_stop = true,
         .meaning = "The broker runs with a new data directory, and awaits replacement.",
-        .remedy = "Mount the old one, or run `flotilla broker replace`. That is lossy if a "
-                  "partition needs the old directory for a majority.",
+        .remedy = "Mount the old one, or run `flotilla broker replace`. That needs `--force` if a "
+                  "partition may need the old directory for a majority.",
         .page = "operations/replace-broker.md",
     },
     [PROBLEM_BROKER_DISK_FULL] = {
@@ -266,6 +266,12 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .alerting = TICKET_AFTER(5),
         .meaning = "The node cannot load its new certificate files or HTTP token file, and still uses the old ones.",
         .remedy = "Correct the file that its log names, before it restarts.",
+    },
+    [PROBLEM_CONFIG_NOT_APPLIED] = {
+        "config_not_applied", PROBLEM_SEVERITY_WARNING, "node",
+        .meaning = "At its last SIGHUP, the node found an invalid configuration, or changes that need a restart.",
+        .remedy = "Correct the error that its log names and reload again, or restart the node.",
+        .page = "operations/security.md",
     },
 
     /* Access */
@@ -554,7 +560,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
     [PROBLEM_BUCKET_MISMATCH] = {
         "bucket_mismatch", PROBLEM_SEVERITY_WARNING, "node",
-        .meaning = "A broker has another bucket than the controller leader, or none.",
+        .meaning = "A broker has another bucket than the controller leader, or a node has none although topics are tiered.",
         .remedy = "Give all nodes the same `remote` options.",
         .page = "operations/connect-bucket.md",
     },
@@ -576,6 +582,12 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .alerting = PAGE_AFTER(10),
         .meaning = "A restore would fail or lose uploaded data: an object is missing, corrupt or archived, or the backup keys differ.",
         .remedy = "Remove the cause in the message, and run `flotilla remote verify`.",
+        .page = "operations/restore-cluster.md",
+    },
+    [PROBLEM_BACKUP_WITHOUT_USERS] = {
+        "backup_without_users", PROBLEM_SEVERITY_WARNING, "cluster",
+        .meaning = "A restore would lose all passwords and access keys, because the controllers have no key to encrypt them.",
+        .remedy = "Give every controller the same `remote.backup_key_file`, and keep a copy elsewhere.",
         .page = "operations/restore-cluster.md",
     },
 
