@@ -93,7 +93,8 @@ static void add_wiped_broker(struct problems *ps, const struct cluster_status_br
     remedy_run(ps, &(struct remedy_command){
                        b->is_spare ? "rebuild its replicas from the other brokers"
                                    : "give the old directory up, although a partition may need it",
-                       "broker replace", .operands = { id }, .is_lossy = !b->is_spare });
+                       "broker replace", .operands = { id },
+                       .options = { b->is_spare ? NULL : "--force" }, .is_lossy = !b->is_spare });
 }
 
 static void check_cleanup(struct problems *ps, const struct cluster_status_broker *b,

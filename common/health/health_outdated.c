@@ -18,7 +18,13 @@ static void add_broker(struct problems *ps, const struct cluster_status_outdated
             "broker %s neither votes nor serves: its data directory at %s is an outdated copy", id,
             problems_copy(ps, o->address)))
         return;
-    if (o->newer_copy >= 0) {
+    if (o->is_given_up && o->needed_by.n + o->undecided.n > 0) {
+        remedy_act(ps, REMEDY_REPAIR, REMEDY_BROKER(o->node_id),
+                   "this directory was given up, so restart the broker with its current one");
+        remedy_run(ps, &(struct remedy_command){ "if that one is lost too, erase this one",
+                                                 "broker replace", .operands = { id },
+                                                 .options = { "--force" }, .is_lossy = true });
+    } else if (o->newer_copy >= 0) {
         remedy_act(ps, REMEDY_REPAIR, REMEDY_BROKER(o->newer_copy),
                    "first follow the remedy for broker %d, whose copy is newer", o->newer_copy);
     } else if (o->undecided.n > 0) {

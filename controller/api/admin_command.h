@@ -51,7 +51,8 @@ void admin_topic_undelete(struct admin_command *take_c);
 /* admin_nodes.c */
 void admin_controller_add(struct admin_command *take_c);
 void admin_controller_remove(struct admin_command *take_c);
-void admin_broker_replace(struct admin_command *take_c);
+/* `at_risk` names the partitions that may need the old data directory, and may be empty. */
+void admin_broker_replace(struct admin_command *take_c, const char *at_risk);
 void admin_broker_remove(struct admin_command *take_c);
 
 /* admin_outdated.c */

@@ -173,20 +173,21 @@ void admin_controller_remove(struct admin_command *take_c)
 
 /* ---- brokers ---- */
 
-void admin_broker_replace(struct admin_command *take_c)
+void admin_broker_replace(struct admin_command *take_c, const char *at_risk)
 {
     struct admin_command *c = take_c;
     struct metadata_command m = { .kind = METADATA_COMMAND_REPLACE_BROKER };
     metadata_command_replace_broker_init(&m.replace_broker);
     m.replace_broker.node_id = c->q.broker_id;
-    admin_command_propose(
-        c, &m,
-        arena_printf(
-            c->arena,
-            c->q.is_dry_run
-                ? "The replicas in its old data directory are given up."
-                : "its lost replicas are being re-created under new ids and copied from the "
-                  "other brokers"));
+    const char *text = c->q.is_dry_run ? "The replicas in its old data directory are given up."
+                                       : "its lost replicas are being re-created under new ids and "
+                                         "copied from the other brokers";
+    if (at_risk[0] != '\0')
+        text = arena_printf(c->arena,
+                            "%s old data directory is given up. These partitions may be left "
+                            "without a quorum, or without any replica: %s.",
+                            c->q.is_dry_run ? "Its" : "its", at_risk);
+    admin_command_propose(c, &m, text);
 }
 
 void admin_broker_remove(struct admin_command *take_c)

@@ -17,7 +17,10 @@
  * A former sole voter that is accepted before newer copies outvotes them too. They cannot just
  * ignore it: it needs no vote, so the partition would have two leaders. While a leader's
  * configuration lacks an assigned voter, that voter's copy therefore counts as needed, and
- * `broker replace` refuses to erase it. */
+ * `broker replace` refuses to erase it.
+ *
+ * A broker that started with an empty directory takes only steps 1 and 4. Its old directory may be
+ * intact on a disk that is not mounted, so it is protected in the same way. */
 #include "controller/api/admin_command.h"
 #include "controller/api/status_outdated.h"
 #include "controller/api/waits.h"
@@ -31,6 +34,7 @@ struct resolution {
     struct admin_command *command;
     struct process_id node;
     enum hello_decision decision;
+    bool is_wiped;        /* it runs with an empty directory, and not with an outdated one */
     uint64_t draw_before; /* of the node's last run as a member */
     struct dependents dependents[DEPENDENCES];
     uint64_t settle_until_ms, until_ms;
@@ -83,20 +87,29 @@ static struct registration registration_of(struct controller *c, struct process_
     return found;
 }
 
+/* Empty if there are none. */
+static const char *partitions_at_risk(const struct resolution *r)
+{
+    const struct dependents *needed = &r->dependents[DEPENDENCE_NEEDED];
+    const struct dependents *unknown = &r->dependents[DEPENDENCE_UNKNOWN];
+    if (needed->n == 0 || unknown->n == 0) return needed->n > 0 ? needed->names : unknown->names;
+    const char *both = arena_printf(r->command->arena, "%s; %s", needed->names, unknown->names);
+    return both != NULL ? both : needed->names;
+}
+
 static void report(struct resolution *r)
 {
     struct admin_command *c = r->command;
-    const struct dependents *needed = &r->dependents[DEPENDENCE_NEEDED];
-    const struct dependents *unknown = &r->dependents[DEPENDENCE_UNKNOWN];
+    const char *at_risk = partitions_at_risk(r);
     bool accepts = r->decision == HELLO_DECISION_ACCEPT;
     const char *text = "The other nodes have every record that the current leaders have committed.";
-    if (needed->n + unknown->n > 0)
+    if (at_risk[0] != '\0')
         text = arena_printf(
-            c->arena, "%s: %s%s%s.",
+            c->arena, "%s: %s.",
             accepts ? "These partitions may lose the records that were acknowledged "
-                      "after the copy was made, and reuse their offsets"
+                      "after the copy was made"
                     : "These partitions may be left without a quorum, or without any replica",
-            needed->names, needed->n > 0 && unknown->n > 0 ? "; " : "", unknown->names);
+            at_risk);
     if (text != NULL && !c->q.is_dry_run)
         text = arena_printf(c->arena, "%s. %s", accepts ? "accepted" : "replaced", text);
     admin_command_done(c, text != NULL ? text : "");
@@ -137,7 +150,7 @@ static void await_return(struct wait *w, enum status result)
     else if (r->node.role == PROCESS_CONTROLLER)
         add_controller_again(c);
     else if (r->decision == HELLO_DECISION_REPLACE && now.is_held)
-        admin_broker_replace(c);
+        admin_broker_replace(c, partitions_at_risk(r));
     else
         report(r);
 }
@@ -187,6 +200,28 @@ static enum status check_broker(struct resolution *r, const struct outdated_node
     return STATUS_OK;
 }
 
+/* Returns as check_broker does. The metadata rejects a broker that no longer awaits replacement. */
+static enum status check_wiped_broker(struct resolution *r, struct err *why)
+{
+    struct controller *c = r->command->controller;
+    const struct dependents *needed = &r->dependents[DEPENDENCE_NEEDED];
+    const struct dependents *unknown = &r->dependents[DEPENDENCE_UNKNOWN];
+    if (!registration_of(c, r->node).is_held) return STATUS_OK;
+    (void)outdated_dependents(c, r->node.node_id, r->dependents);
+    if (r->command->q.is_forced || needed->n + unknown->n == 0) return STATUS_OK;
+    if (needed->n > 0)
+        err_set(why,
+                "Its old data directory is needed for %s. Mount it and restart the broker, or add "
+                "--force if it is permanently lost.",
+                needed->names);
+    else
+        err_set(why,
+                "Its old data directory may be needed for %s, whose other replicas are offline or "
+                "behind. Start their brokers first, or add --force if it is permanently lost.",
+                unknown->names);
+    return needed->n > 0 ? STATUS_CONFLICT : STATUS_BUSY;
+}
+
 /* Returns as check_broker does. */
 static enum status check(struct resolution *r, const struct outdated_node *node, struct err *why)
 {
@@ -231,11 +266,13 @@ static void decide(struct wait *w, enum status result)
         return;
     }
     struct outdated_node *node = find(c->controller, r->node);
-    enum status s = check(r, node, &why);
+    enum status s = r->is_wiped ? check_wiped_broker(r, &why) : check(r, node, &why);
     if (s == STATUS_BUSY && env_now_ms(c->controller->env) < r->settle_until_ms) {
         poll_again(r, decide);
     } else if (s != STATUS_OK) {
         admin_command_refuse(c, STATUS_CONFLICT, "%s Nothing was changed.", why.text);
+    } else if (r->is_wiped) {
+        admin_broker_replace(c, partitions_at_risk(r));
     } else if (c->q.is_dry_run) {
         report(r);
     } else {
@@ -243,6 +280,12 @@ static void decide(struct wait *w, enum status result)
         node->decision = (uint8_t)r->decision;
         poll_again(r, await_return);
     }
+}
+
+static bool runs_wiped(struct controller *c, struct process_id node)
+{
+    return find(c, node) == NULL ||
+           (registration_of(c, node).is_held && outdated_has_original(c, node));
 }
 
 static void begin(struct admin_command *take_c, struct process_id node,
@@ -255,6 +298,8 @@ static void begin(struct admin_command *take_c, struct process_id node,
         .command = take_c,
         .node = node,
         .decision = decision,
+        .is_wiped = node.role == PROCESS_BROKER && decision == HELLO_DECISION_REPLACE &&
+                    runs_wiped(take_c->controller, node),
         .settle_until_ms = now_ms + (timeout_ms / 2 < SETTLE_MS ? timeout_ms / 2 : SETTLE_MS),
         .until_ms = now_ms + timeout_ms,
     };
@@ -269,13 +314,8 @@ void admin_broker_accept(struct admin_command *take_c)
 
 void admin_broker_replace_any(struct admin_command *take_c)
 {
-    struct controller *c = take_c->controller;
-    struct process_id node = { take_c->q.broker_id, PROCESS_BROKER };
-    if (find(c, node) == NULL ||
-        (registration_of(c, node).is_held && outdated_has_original(c, node)))
-        admin_broker_replace(take_c);
-    else
-        begin(take_c, node, HELLO_DECISION_REPLACE);
+    begin(take_c, (struct process_id){ take_c->q.broker_id, PROCESS_BROKER },
+          HELLO_DECISION_REPLACE);
 }
 
 void admin_controller_replace(struct admin_command *take_c)

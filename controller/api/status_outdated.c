@@ -42,11 +42,12 @@ struct subject {
 static bool stays_out(void *arg, int32_t broker)
 {
     const struct subject *s = arg;
+    if (broker == s->broker) return true;
     if (!is_outdated(s->controller, broker)) return false;
     const struct outdated_node *node =
         outdated_nodes_find(&s->controller->outdated, (struct process_id){ broker, PROCESS_BROKER },
                             NULL);
-    return broker == s->broker || node->decision != HELLO_DECISION_ACCEPT;
+    return node->decision != HELLO_DECISION_ACCEPT;
 }
 
 static const struct outdated_node *copy_on(struct controller *c, int32_t broker)
@@ -83,7 +84,7 @@ const struct outdated_node *outdated_dependents(struct controller *c, int32_t br
         const struct wanted_partition *p = &q.wanted->partitions[i];
         enum dependence d = dependence_of(&q, p);
         if (d == DEPENDENCE_NONE) continue;
-        newest = newest_copy(c, p, newest);
+        if (own != NULL) newest = newest_copy(c, p, newest);
         size_t used = strlen(out[d].names), left = sizeof out[d].names - used;
         out[d].n++;
         if (strlen(p->topic) + NUMBERS_BYTES > left)
@@ -163,17 +164,12 @@ static void find_later_restore(void *arg, const struct greeting *run)
 }
 
 /* The running majority may then come from older snapshots. Only accepting the copy compares the logs. */
-static bool predates_restore(struct controller *c, struct arena *arena,
+static bool predates_restore(struct controller *c, const struct broker_row *row,
                              const struct outdated_node *copy)
 {
     const struct identity *self = &c->node.identity;
-    struct broker_row row;
-    if (query_broker(metadata_group_store(c->metadata), arena, copy->process.node_id, &row) !=
-            STATUS_OK ||
-        row.state == BROKER_REMOVED || !uuid_equal(row.folder_id, copy->folder_id))
-        return false; /* it cannot be accepted */
     /* A recovery voids the registrations, which also finds a copy that has run since. */
-    struct restore_search s = { copy, .is_found = row.registered_ms == 0 };
+    struct restore_search s = { copy, .is_found = row->registered_ms == 0 };
     find_later_restore(&s, &(struct greeting){ .process = self->process, .boot = self->boot });
     acquaintances_each(c->node.known, find_later_restore, &s);
     return s.is_found;
@@ -191,10 +187,14 @@ static bool describe(struct controller *c, struct arena *arena, const struct out
     out->is_clone = node->is_clone || outdated_has_original(c, node->process) ||
                     outdated_nodes_find(&c->outdated, node->process, NULL) != node;
     if (out->is_clone || node->process.role != PROCESS_BROKER) return true;
+    struct broker_row row;
+    out->is_given_up =
+        query_broker(metadata_group_store(c->metadata), arena, out->node_id, &row) != STATUS_OK ||
+        row.state == BROKER_REMOVED || !uuid_equal(row.folder_id, node->folder_id);
     const struct outdated_node *newer = outdated_dependents(c, out->node_id, all);
     if (newer != NULL) out->newer_copy = newer->process.node_id;
     out->needed_by = arena_slice(arena, slice_of_text(all[DEPENDENCE_NEEDED].names));
-    if (all[DEPENDENCE_NEEDED].n == 0 && predates_restore(c, arena, node))
+    if (all[DEPENDENCE_NEEDED].n == 0 && !out->is_given_up && predates_restore(c, &row, node))
         out->needed_by = slice_of_text("any records that the other restored nodes lack");
     out->undecided = arena_slice(arena, slice_of_text(all[DEPENDENCE_UNKNOWN].names));
     return !slice_is_null(out->needed_by) && !slice_is_null(out->undecided);

@@ -15,7 +15,7 @@ struct dependents {
 
 /* Whether another process is that node, so that an outdated one is only a clone. */
 bool outdated_has_original(struct controller *c, struct process_id node);
-/* The partitions that depend on an outdated broker, by enum dependence. Returns the newest
+/* The partitions that depend on an outdated or wiped broker, by enum dependence. Returns the newest
  * other copy of those partitions that awaits a decision, if it is newer than this one, or NULL. */
 const struct outdated_node *outdated_dependents(struct controller *c, int32_t broker,
                                                 struct dependents out[DEPENDENCES]);

@@ -60,7 +60,7 @@ enum dependence dependence_of(const struct dependence_query *q, const struct wan
         const struct wanted_broker *listed = wanted_broker_find(q->wanted, r->broker);
         const struct seen_broker *b = seen_broker_find(q->seen, r->broker);
         const struct seen_replica *x = seen_replica_find(b, p->raft_group, r->replica_id);
-        is_hosted |= r->broker == q->broker && r->fate != FATE_LOST;
+        is_hosted |= r->broker == q->broker && r->fate != FATE_LOST && (r->voter || r->created);
         voters += r->voter;
         if (!r->voter || r->fate == FATE_LOST || listed == NULL || listed->held ||
             q->is_outdated(q->arg, r->broker))

@@ -291,7 +291,7 @@ class Stage(TestCluster):
         """What a person does for one that runs with an empty folder (a broker: once it is held).
         If that is refused, it was done before."""
         if node.role == "broker":
-            self.insist("broker", "replace", node.number, done_before=(1,))
+            self.insist("broker", "replace", node.number, "--force", done_before=(1,))
         else:
             self.insist("controller", "add", f"{node.number}@{node.address('control')}", "--replaces", node.number,
                         done_before=(1,))

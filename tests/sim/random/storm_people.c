@@ -315,6 +315,7 @@ static void replace_broker(struct storm *s)
     if (*lost == 0 || controllers_replace(s)) return;
     struct admin_command_request q = sysadmin_request(ADMIN_COMMAND_KIND_BROKER_REPLACE);
     q.broker_id = *lost;
+    q.is_forced = true; /* its directory is gone, whatever the other replicas are doing */
     command(s, &q);
 }
 

@@ -513,6 +513,9 @@ TEST(a_log_that_nobody_has_is_not_recovered_and_its_topic_can_be_deleted)
     flotilla_start(s.f, BROKER(lost));
     flotilla_run(s.f, 10000);
     struct admin_command_request q = about(ADMIN_COMMAND_KIND_BROKER_REPLACE, NULL, lost);
+    assert_int_equal(order(&s, &q, text), STATUS_CONFLICT);
+    assert_non_null(strstr(text, "Its old data directory is needed for orders-0."));
+    q.is_forced = true;
     assert_int_equal(order(&s, &q, text), STATUS_OK);
     flotilla_run(s.f, 10000);
     q = about(ADMIN_COMMAND_KIND_PARTITION_RECOVER, "orders", lost);
@@ -684,6 +687,7 @@ TEST(a_recovery_whose_log_is_lost_is_begun_from_another_log)
         for (int i = 1; i <= 3; i++) flotilla_start(s.f, BROKER(i));
         flotilla_run(s.f, 15000);
         struct admin_command_request replace = about(ADMIN_COMMAND_KIND_BROKER_REPLACE, NULL, 1);
+        replace.is_forced = true;
         if (is_replaced) assert_int_equal(order(&s, &replace, text), STATUS_OK);
         flotilla_run(s.f, 700000); /* no try is remembered */
         q.broker_id = 2;
