@@ -399,6 +399,7 @@ static void on_serving(void *machine, uint32_t term)
     p->serves_from = p->high_watermark;
     env_timer_stop(p->shard->env, &p->ready_timer);
     extensions_follow_role(p);
+    gap_on_serving(p);
     appends_drain(p);
     p->shard->on_leadership(p->shard->owner, p);
     partition_wake(p);

@@ -1,7 +1,8 @@
 /* A gap has these steps:
  *
  * 1. The leader proposes its end, before the entry that ends the import. A forced recovery appends
- *    it to the survivor's log instead (catalog_refound.c).
+ *    it to the survivor's log instead (catalog_refound.c). After a return to snapshots, a leader
+ *    proposes it when it finds skipped terms at the log's end.
  * 2. Every replica stores that end, with the log's end as the first offset.
  * 3. Before the next append, the leader commits fillers up to that end. A new leader continues that.
  *
@@ -169,11 +170,48 @@ enum status partition_plan_gap(struct partition *p, struct lost_tail tail)
     return partition_copy_gap(p, from + lost_tail_offsets(&tail, env_wall_ms(p->shard->env)));
 }
 
+/* The skip is in the log, so a leader that fails before its proposal commits leaves the gap to its
+ * successor. A gap that was planned before the skip is no protection, because the lost records may
+ * lie behind it. A new log only seems to skip terms, up to the cluster's term floor. */
+static bool ends_in_unprotected_skip(const struct partition *p)
+{
+    struct rlog *log = replica_log(p->replica);
+    const struct rlog_term_run *runs;
+    uint64_t end = partition_import_end(p);
+    size_t n = log != NULL ? rlog_term_runs(log, &runs) : 0;
+    for (size_t i = n; i-- > 1 && runs[i].first_offset == end;)
+        if (runs[i].term - runs[i - 1].term >= SKIPPED_TERMS_MIN)
+            return runs[i - 1].term > FOUNDING_TERM &&
+                   (runs[i].term == p->term || p->gap.end_offset <= (int64_t)end);
+    return false;
+}
+
+/* BUSY until the owed gap is applied, because a record before it would cancel it. */
+static enum status propose_owed_gap(struct partition *p)
+{
+    if (p->owed_gap == GAP_OWED) {
+        enum status s = partition_plan_gap(p, (struct lost_tail){ 0 });
+        if (s != STATUS_OK) return s;
+        p->owed_gap = GAP_PROPOSED;
+    }
+    return p->owed_gap == GAP_PROPOSED ? STATUS_BUSY : STATUS_OK;
+}
+
+/* A restore plans its own gap, and a mirror may import the lost records again. If no gap is proposed
+ * here, the first append does it. */
+void gap_on_serving(struct partition *p)
+{
+    bool is_owed = gets_gaps(p) && !partition_is_restoring(p) && ends_in_unprotected_skip(p);
+    p->owed_gap = is_owed ? GAP_OWED : GAP_NOT_OWED;
+    if (is_owed && partition_check_writable(p) == STATUS_OK) (void)propose_owed_gap(p);
+}
+
 /* ---- step 2 ---- */
 
 void gap_apply_entry(struct partition *p, struct offset_gap gap)
 {
     if (gap.end_offset > p->gap.end_offset) p->gap = gap;
+    p->owed_gap = GAP_NOT_OWED;
 }
 
 /* Only the last filler of a gap can be small. */
@@ -186,6 +224,7 @@ static void note_filler(struct offset_set *s, uint64_t first, uint64_t end)
 
 void gap_apply_batch(struct partition *p, const struct record_batch *b)
 {
+    p->owed_gap = GAP_NOT_OWED; /* a mirror has imported it */
     if (b->count == 0)
         note_filler(&p->skipped, (uint64_t)b->base_offset, (uint64_t)record_batch_offset_end(b));
     if (b->count > 0 && b->base_offset < p->gap.end_offset) p->gap = (struct offset_gap){ 0 };
@@ -221,8 +260,9 @@ enum status gap_load(struct partition *p, struct slice section)
 
 enum status gap_open(struct partition *p)
 {
-    if ((int64_t)p->high_watermark >= p->gap.end_offset) return STATUS_OK;
-    enum status s = partition_import_fill(p, (uint64_t)p->gap.end_offset);
+    enum status s = propose_owed_gap(p);
+    if (s != STATUS_OK || (int64_t)p->high_watermark >= p->gap.end_offset) return s;
+    s = partition_import_fill(p, (uint64_t)p->gap.end_offset);
     return s == STATUS_OK ? STATUS_BUSY : s;
 }
 

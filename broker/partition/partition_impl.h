@@ -75,7 +75,8 @@ struct partition {
     struct cleaning_state cleaning;
     struct arrival_log arrivals;
     struct offset_gap gap;
-    struct offset_set skipped;     /* see partition_skipped_offsets */
+    enum { GAP_NOT_OWED, GAP_OWED, GAP_PROPOSED } owed_gap; /* of a leader; see gap_on_serving */
+    struct offset_set skipped;                              /* see partition_skipped_offsets */
     uint64_t staged_limit_bytes;   /* see partition_limit_staged; 0: none */
     struct backlog_meter *backlog; /* NULL unless the topic is a queue with a size limit */
     struct partition_dedup *dedup; /* NULL unless the topic deduplicates */
@@ -168,6 +169,8 @@ void arrival_log_close(struct partition *p);
 /* This replica's own samples (arrivals.h); never NULL. */
 const struct arrival_series *partition_own_arrivals(const struct partition *p);
 /* partition_gap.c */
+/* Plans a gap if the log may have lost its end in a return to snapshots. */
+void gap_on_serving(struct partition *p);
 void gap_apply_entry(struct partition *p, struct offset_gap gap);
 void gap_apply_batch(struct partition *p, const struct record_batch *b);
 /* The section of the state file; NULL if it is empty. */

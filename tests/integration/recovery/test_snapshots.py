@@ -82,6 +82,11 @@ def read(cluster, topic):
     return cluster.flotilla("consume", topic).split()
 
 
+def assert_new_record_follows_a_gap(cluster, topic):
+    *_, before, newest = map(int, cluster.flotilla("consume", topic, "--format", "%o ").split())
+    assert newest - before > 10_000_000
+
+
 def run_seen_by(witness, node):
     """The latest run of `node` in the file `peers` of `witness`."""
     runs = wire.APIS["Hello"].decode("peers_file", 0, (witness.data / "peers").read_bytes()[16:])["runs"]
@@ -135,11 +140,33 @@ def test_last_copy_serves_nothing_until_it_is_accepted(start_cluster):
         assert cluster.run("produce", "single", "--timeout", "1s", stdin="refused\n").returncode != 0
         wait_advice(cluster, "which is needed for single-0")
         assert "Its data is needed for single-0" in cluster.run("broker", "replace", 3).stderr
-        assert "reuse their offsets: single-0." in cluster.flotilla("broker", "accept", 3, "--dry-run")
-        assert "reuse their offsets: single-0." in cluster.flotilla("broker", "accept", 3)
+        assert "the copy was made: single-0." in cluster.flotilla("broker", "accept", 3, "--dry-run")
+        assert "the copy was made: single-0." in cluster.flotilla("broker", "accept", 3)
         wait_healthy(cluster)
         assert (read(cluster, "single"), read(cluster, "orders")) == (["old"], ["old", "new"])
     assert "not running with an outdated data directory" in cluster.run("broker", "accept", 3).stderr
+    write(cluster, "single", "new")
+    assert_new_record_follows_a_gap(cluster, "single")
+
+
+def test_unmounted_disk_with_the_only_replica_is_given_up_only_with_force(start_cluster):
+    cluster = start_cluster(1, 2)
+    broker = cluster["broker2"]
+    create(cluster, "single", "2")
+    broker.stop()
+    shutil.copytree(broker.data, broker.folder / "snapshot")
+    broker.wipe()
+    broker.start()
+    wait_advice(cluster, "flotilla broker replace 2 --force")
+    for options in ((), ("--dry-run",)):
+        refused = cluster.run("broker", "replace", 2, *options)
+        assert refused.returncode == 1 and "is needed for single-0" in refused.stderr
+    assert "without any replica: single-0" in cluster.flotilla("broker", "replace", 2, "--force")
+    eventually("it takes part", lambda: cluster.cluster_status()["brokers"][1]["state"] == "active")
+    restore(broker)
+    start_outdated(broker)
+    wait_advice(cluster, "this directory was given up")
+    assert "broker accept" not in cluster.run("cluster", "status").stdout
 
 
 @pytest.mark.ci
@@ -155,7 +182,7 @@ def test_accepted_copy_sets_aside_the_replicas_that_were_reassigned_since(start_
     cluster.flotilla("topic", "delete", "deleted", "--wait")
     restore(broker)
     start_outdated(broker)
-    assert "reuse their offsets: single-0." in cluster.flotilla("broker", "accept", 3)
+    assert "the copy was made: single-0." in cluster.flotilla("broker", "accept", 3)
     assert len(list(broker.data.glob("partitions/*.old"))) == 3
     wait_advice(cluster, "flotilla partition replace grown-0 3")
     cluster.flotilla("partition", "replace", "grown-0", 3, "--wait")
@@ -351,6 +378,8 @@ def test_all_nodes_return_from_snapshots_of_different_times(start_cluster, contr
     write(cluster, "later", "new")
     assert read(cluster, "orders") == ["old", "broker1", "broker2", "broker3"]
     assert read(cluster, "later") == ["old", "new"]
+    write(cluster, "orders", "new")
+    assert_new_record_follows_a_gap(cluster, "orders")
 
 
 @pytest.mark.ci

@@ -690,7 +690,7 @@ static void shorten_log(void *arg, uint64_t seed)
 
     produce(&w, 50);
     int64_t first_new = blocking_log_end(w.k, "single", 0) - 50;
-    assert_true(seed % 2 == 1 ? first_new == 10 : first_new > 50); /* a recovery leaves a gap */
+    assert_true(first_new > 50); /* both leave a gap */
     mirror_offsets_commit(&c, "later", "single", 0, first_new + 40);
     restart_role(&w, BROKER(1), BROKERS);
     WANT(w.f, operator_resolves(&o, PATIENCE_MS));
