@@ -409,6 +409,7 @@ static void open_parts(struct controller *c)
         .metadata = c->metadata,
         .repeat_after_ms = (uint64_t)c->config->remote.list_every_ms,
         .grace_ms = (uint64_t)c->config->remote.delete_after_ms,
+        .keep_ms = (uint64_t)c->config->remote.keep_deleted_topics_ms,
     });
     if (c->node.bucket != NULL)
         c->restore = cluster_restore_new(&(struct cluster_restore_opts){

@@ -131,6 +131,11 @@ bool config_complete_remote(struct config *c, struct err *err)
     struct config_remote *r =
         c->program == CONFIG_BROKER ? &c->values.broker.remote : &c->values.controller.remote;
     struct config_address host;
+    if (config_slot_named(c, "remote.keep_deleted_topics").origin->source == CONFIG_FROM_DEFAULT)
+        r->keep_deleted_topics_ms =
+            config_slot_named(c, "remote.delete_after").origin->source == CONFIG_FROM_DEFAULT
+                ? INT64_C(24) * 3600 * 1000
+                : r->delete_after_ms;
     if (!check_sources(c, config_remote_is_set(r), err)) return false;
     if (!config_remote_is_set(r)) return true;
     if (r->endpoint[0] == '\0' ||

@@ -181,7 +181,8 @@ const struct config_option config_options[] = {
     { "super_users", CONFIG_PRINCIPALS, 0, CONFIG_PRINCIPAL_SIZE - 1, .preset = "",
       OF_BOTH(security.super_users),
       .help = "Principals that may do everything, in addition to the holders of administrator "
-              "certificates. An entry counts only while most brokers have it too." },
+              "certificates. An entry counts only while most brokers have it too. SIGHUP reloads "
+              "this option." },
     { "deny_principals", CONFIG_PRINCIPALS, 0, CONFIG_PRINCIPAL_SIZE - 1, .preset = "",
       OF_BOTH(security.deny_principals),
       .help =
@@ -494,8 +495,15 @@ const struct config_option config_options[] = {
               "built in remote.memory." },
     { "remote.delete_after", CONFIG_DURATION, 100, DAYS(365), .preset = "10m",
       OF_BOTH(remote.delete_after_ms),
-      .help = "How long an object that is no longer needed stays in the bucket for reads that are "
-              "in progress. On controllers, how long a deleted topic can be restored." },
+      .help =
+          "How long an object that is no longer needed stays in the bucket for reads that are "
+          "in progress. On controllers, the least time for which a deleted topic can be restored." },
+    { "remote.keep_deleted_topics", CONFIG_DURATION, 100, DAYS(365),
+      .preset_help = "1d, or remote.delete_after if that is set",
+      OF_BOTH(remote.keep_deleted_topics_ms),
+      .help =
+          "How long the controllers keep a deleted topic's objects in the bucket, so that it can "
+          "be restored. It applies to the topics that are deleted from feature level 8 on." },
     { "remote.memory", CONFIG_BYTES, MIB(16), (int64_t)1 << 40, .preset = "256MiB",
       OF_BROKER(remote.memory_bytes),
       .help = "Memory budget for uploads and for the cache of remote records. It is allocated "

@@ -29,6 +29,7 @@ struct config_remote {
     int64_t upload_every_ms;
     int64_t list_every_ms;
     int64_t delete_after_ms;
+    int64_t keep_deleted_topics_ms;
     /* brokers only */
     int64_t memory_bytes;
     int64_t object_bytes;

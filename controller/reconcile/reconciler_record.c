@@ -134,6 +134,8 @@ struct metadata_command_finish_delete reconciler_finish_delete(const struct reco
     c.topic_id = topic_id;
     c.highest_term = sessions_highest_term(r->opts.sessions);
     c.has_bucket = r->opts.node->bucket != NULL;
+    if (store_feature_level(metadata_group_store(r->opts.metadata)) >= FEATURE_LEVEL_8)
+        c.deleted_ms = env_wall_ms(r->opts.node->env);
     return c;
 }
 

@@ -8,7 +8,8 @@
  *
  * After a failure the purger goes on with the next topic, so that one object that cannot be deleted
  * blocks no other topic. It returns to the failed ones after a pause. A new leader starts each purge
- * from the beginning, so a change of leader or of the clock never shortens a grace period.
+ * from the beginning, so a change of leader or of the clock never shortens `grace_ms`. The much longer
+ * `keep_ms` counts from the deletion instead, or daily restarts would keep the objects forever.
  *
  * A row whose topic id exists again is skipped. A return to snapshots can undo a deletion, so a
  * controller process lists each topic when it first leads, and removes stale deletion markers. */
@@ -41,6 +42,7 @@ struct deleter {
 struct grace {
     struct uuid topic_id;
     uint64_t since_ms;
+    int64_t deleted_ms; /* wall clock; 0: unknown */
     UT_hash_handle hh;
 };
 
@@ -78,6 +80,14 @@ static struct grace *find_grace(const struct remote_purger *p, struct uuid topic
     return found;
 }
 
+/* A full table rejects the deletion of topics, so a crowded one keeps none for long. */
+static bool is_still_kept(const struct remote_purger *p, const struct grace *g)
+{
+    return g->deleted_ms != 0 && HASH_COUNT(p->graces) < REMOTE_PURGES_MAX / 2 &&
+           env_wall_ms(p->opts.env) < g->deleted_ms + (int64_t)p->opts.keep_ms &&
+           env_now_ms(p->opts.env) < g->since_ms + p->opts.keep_ms;
+}
+
 /* The purges that a restore takes over from the lost cluster have no names. */
 static bool is_in_grace(const struct remote_purger *p, const struct remote_purge_row *row)
 {
@@ -86,7 +96,8 @@ static bool is_in_grace(const struct remote_purger *p, const struct remote_purge
     if (row->due_ms != 0) return false;
     if (row->name[0] == '\0')
         return env_wall_ms(p->opts.env) < restore.ended_ms + (int64_t)p->opts.grace_ms;
-    return g == NULL || env_now_ms(p->opts.env) < g->since_ms + p->opts.grace_ms;
+    return g == NULL || env_now_ms(p->opts.env) < g->since_ms + p->opts.grace_ms ||
+           is_still_kept(p, g);
 }
 
 bool remote_purger_has_begun(const struct remote_purger *p, struct uuid topic_id)
@@ -222,7 +233,11 @@ static void on_marked(struct bucket_request *request, const struct bucket_result
     }
     struct grace *g = malloc(sizeof *g);
     ASSERT(g != NULL);
-    *g = (struct grace){ .topic_id = p->row.topic_id, .since_ms = env_now_ms(p->opts.env) };
+    *g =
+        (struct grace){ .topic_id = p->row.topic_id,
+                        .since_ms = env_now_ms(p->opts.env),
+                        .deleted_ms = query_topic_deleted_ms(metadata_group_store(p->opts.metadata),
+                                                             p->row.topic_id) };
     HASH_ADD(hh, p->graces, topic_id, sizeof g->topic_id, g);
     purge_after_grace(p, g);
 }

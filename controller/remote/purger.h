@@ -14,6 +14,7 @@ struct remote_purger_opts {
     struct bucket *bucket;
     struct metadata_group *metadata;
     uint64_t grace_ms; /* between a topic's deletion marker and the removal of its objects */
+    uint64_t keep_ms;  /* likewise, but from the deletion, whatever leaders have come since */
     uint64_t repeat_after_ms;
 };
 

@@ -293,7 +293,9 @@ static void note_deletion(struct restore_source *s, struct uuid topic_id)
     if (was_being_copied(s, topic_id) ||
         (t != NULL && (s->chosen_backup_ms != 0 || s->prefix[0] != '\0'))) {
         ARRAY_APPEND(&s->revived_topics, topic_id);
-        if (t != NULL) t->summary.may_lack_offsets = may_lack_deleted_offsets(s);
+        if (t == NULL) return;
+        t->summary.may_lack_offsets = may_lack_deleted_offsets(s);
+        t->summary.was_deleted |= s->chosen_backup_ms != 0;
         return;
     }
     if (t != NULL)
@@ -481,6 +483,17 @@ static bool read_topics(struct restore_source *s, struct store *store)
     return true;
 }
 
+/* A purge ends with the deletion marker, after which only the newest backup shows the deletion. */
+static void note_later_deletions(struct restore_source *s)
+{
+    for (size_t i = 0; i < s->topics_n; i++) s->topics[i].summary.was_deleted = true;
+    for (size_t i = 0; i < s->newest_topics.n; i++) {
+        const struct topic_row *row = &s->newest_topics.at[i];
+        struct source_topic *t = restore_source_topic(s, row->topic_id);
+        if (t != NULL) t->summary.was_deleted = row->state != TOPIC_ACTIVE;
+    }
+}
+
 static void read_tables(struct restore_source *s, struct store *store)
 {
     struct mirror_rows mirrors;
@@ -500,6 +513,7 @@ static void read_tables(struct restore_source *s, struct store *store)
     s->next_producer_id = restore_next_producer_id(store);
     s->access_options = copy_guard_read_backup(store, &s->arena);
     if (s->newest_access != NULL) {
+        note_later_deletions(s);
         s->access =
             restore_access_narrow(store_access(store), s->newest_access, &s->arena, &s->preview);
     } else {
@@ -619,6 +633,8 @@ static void on_loaded(void *arg, enum status status, struct store *take_backup,
     if (s->is_reading_newest && status == STATUS_OK) {
         s->newest_access = access_ref(store_access(take_backup));
         s->newest_access_options = copy_guard_read_backup(take_backup, &s->arena);
+        bool fits = query_topics(take_backup, &s->arena, &s->newest_topics) == STATUS_OK;
+        ASSERT(fits);
         close_backup(s, take_backup);
         env_defer(s->opts.env, &s->next_download, on_next_download);
         return;

@@ -68,10 +68,11 @@ struct restore_source {
     ARRAY_OF(struct uuid) revived_topics;
     int64_t chosen_backup_ms; /* 0: the newest */
     /* private */
-    int32_t feature_level;        /* of the backup */
-    bool is_reading_newest;       /* only for its access, before the chosen backup */
-    size_t untried_backups;       /* of the history, in case the newest is damaged */
-    struct access *newest_access; /* NULL unless it narrows `access` */
+    int32_t feature_level;           /* of the backup */
+    bool is_reading_newest;          /* only for its access, before the chosen backup */
+    size_t untried_backups;          /* of the history, in case the newest is damaged */
+    struct access *newest_access;    /* NULL unless it narrows `access` */
+    struct topic_rows newest_topics; /* of the same backup as that */
     bool tiers_by_default;
     int32_t offsets_partition;
     int64_t forgotten_ms; /* offsets that were deleted up to then may be absent */

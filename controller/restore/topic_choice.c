@@ -40,7 +40,7 @@ static enum status find_source(const struct choosing *c, struct uuid *out)
         ids[n++] = live.topic_id;
     if (n == 0)
         return refuse(c, STATUS_NOT_FOUND,
-                      "no such topic exists, or was deleted within remote.delete_after");
+                      "no such topic exists, or was deleted within remote.keep_deleted_topics");
     *out = ids[0];
     if (n == 1) return STATUS_OK;
     const char *text =
@@ -256,7 +256,7 @@ static enum status follow(const struct choosing *c, const struct topic_restore_p
     uuid_to_text(earlier->source_topic_id, id);
     err_set(c->err,
             "the topic exists as a copy of topic id %s, %s. Make another copy with --as NAME and "
-            "--topic-id ID; a deleted topic stays only for remote.delete_after",
+            "--topic-id ID; a deleted topic stays only for remote.keep_deleted_topics",
             id, difference);
     return STATUS_EXISTS;
 }

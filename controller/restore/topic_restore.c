@@ -4,6 +4,7 @@
 #include "common/raft/host.h"
 #include "common/remote/bucket_node.h"
 #include "controller/restore/topic_choice.h"
+#include "controller/state/remote_purges.h"
 
 static void drop_preview(struct topic_preview *p)
 {
@@ -140,15 +141,18 @@ static uint32_t term_above_lost_replicas(const struct cluster_restore_opts *o)
     return (reported > floor ? reported : floor) + 10 * REFOUND_TERMS_MISSED_MAX;
 }
 
-/* The offsets in a deleted topic were deleted with it. That was at most two grace periods ago, because
- * a new leader of the controllers begins the period again. */
+/* The offsets in a deleted topic were deleted with it. If that time is unknown, it was at most two
+ * grace periods ago, because a new leader of the controllers begins the period again. */
 static int64_t progress_since_ms(const struct cluster_restore_opts *o, struct uuid source_id,
                                  struct arena *arena)
 {
     struct topic_row row;
     bool is_live = query_topic_by_id(restore_store(o), arena, source_id, &row) == STATUS_OK &&
                    row.state == TOPIC_ACTIVE;
-    return env_wall_ms(o->env) - (is_live ? 0 : 2 * o->config->remote.delete_after_ms);
+    if (is_live) return env_wall_ms(o->env);
+    int64_t deleted_ms = query_topic_deleted_ms(restore_store(o), source_id);
+    return (deleted_ms != 0 ? deleted_ms : env_wall_ms(o->env)) -
+           2 * o->config->remote.delete_after_ms;
 }
 
 static void set_command(const struct topic_restore *r, const struct topic_choice *choice,

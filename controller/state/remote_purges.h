@@ -28,6 +28,8 @@ bool query_remote_purge(struct store *s, struct uuid topic_id, struct remote_pur
  * The arena must have no limit. */
 bool query_topic_definition(struct store *s, struct arena *arena, struct uuid topic_id,
                             struct topic_definition *out);
+/* The wall time, for a topic that was deleted at feature level 8 and waits for its first purge; else 0. */
+int64_t query_topic_deleted_ms(struct store *s, struct uuid topic_id);
 /* By a topic's own setting or by the cluster's default. */
 bool query_has_tiered_topics(struct store *s);
 

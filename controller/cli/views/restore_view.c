@@ -21,6 +21,12 @@ bool restore_stops_at_gap(const struct restore_cluster_topic *t)
     return t->missing_end_offset != 0 && t->missing_end_offset < t->gap_end_offset;
 }
 
+static bool is_purged(const struct restore_cluster_topic *t)
+{
+    return t->kind == RESTORE_CLUSTER_TOPIC_KIND_TIERED && t->was_deleted && t->gaps == 0 &&
+           t->offsets == 0;
+}
+
 static json_t *loss_of(const struct restore_cluster_topic *t)
 {
     switch (t->kind) {
@@ -32,6 +38,8 @@ static json_t *loss_of(const struct restore_cluster_topic *t)
     }
     if (t->is_unfinished_copy)
         return json_string("the records that `flotilla topic restore` had not copied yet");
+    if (is_purged(t))
+        return json_string("all records: it was deleted, and none is left in the bucket");
     if (t->gaps == 0 && t->offsets == 0) return json_string("all records: none is in the bucket");
     if (t->gaps == 0 && t->archived_objects > 0)
         return json_string("the records in archived objects, until those are copied back");
@@ -60,7 +68,7 @@ static json_t *topic_rows(const struct restore_cluster_preview *p)
         char size[16];
         json_array_append_new(
             rows,
-            json_pack("{s:o, s:s, s:i, s:I, s:I, s:I, s:s, s:o, s:i, s:o, s:o, s:b, s:I, s:b}",
+            json_pack("{s:o, s:s, s:i, s:I, s:I, s:I, s:s, s:o, s:i, s:o, s:o, s:b, s:I, s:b, s:b}",
                       "topic", show_text(t->name), "kind", restore_cluster_topic_kind_text(t->kind),
                       "partitions", t->partitions, "offsets", (json_int_t)t->offsets,
                       "expired_offsets", (json_int_t)t->expired_offsets, "size_bytes",
@@ -68,7 +76,8 @@ static json_t *topic_rows(const struct restore_cluster_preview *p)
                       "newest_record", show_time(t->newest_ms), "partitions_with_gaps", t->gaps,
                       "loses", loss_of(t), "topic_id", show_uuid(t->topic_id), "leaves_objects",
                       t->has_unused_objects || t->is_unfinished_copy, "archived_objects",
-                      (json_int_t)t->archived_objects, "may_lack_offsets", t->may_lack_offsets));
+                      (json_int_t)t->archived_objects, "may_lack_offsets", t->may_lack_offsets,
+                      "is_purged", is_purged(t)));
     }
     return rows;
 }

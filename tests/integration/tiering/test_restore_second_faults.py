@@ -154,6 +154,22 @@ def test_an_older_backup_keeps_the_first_groups_and_reports_a_topic_that_was_tie
             assert (done.returncode, list(json.loads(done.stdout)["problems"])) == (6, ["late"])
 
 
+@pytest.mark.parametrize("list_every", ["24h", "1s"])  # The second purge removes the deletion marker too.
+def test_an_older_backup_reports_a_topic_that_was_purged_since(tmp_path: Path, list_every: str) -> None:
+    with FakeStore(tmp_path / "store") as store:
+        with BucketCluster(tmp_path / "lost", store, remote={"delete_after": "200ms", "list_every": list_every}) as lost:
+            lost.flotilla("topic", "create", "empty", "--wait")
+            topic_id = fill(lost, "purged", "--partitions", 1)
+            older_ms = lost.ask("cluster", "restore", "--dry-run")["backups"][-1]["time_ms"]
+            lost.flotilla("topic", "delete", "purged", "--wait")
+            left = [] if list_every == "1s" else [f"{topic_id}/deleted"]
+            eventually("it is purged", lambda: list(store.keys(topic_id)) == left, 120)
+            lost.flotilla("remote", "upload")
+        with BucketCluster(tmp_path / "new", store) as new:
+            done = new.run("cluster", "restore", "--force", "--backup", f"@{older_ms}", "--json")
+            assert (done.returncode, list(json.loads(done.stdout)["problems"])) == (6, ["purged"])
+
+
 @pytest.mark.full
 def test_with_a_broker_offline_a_deleted_topic_returns_and_a_lost_partition_rewinds_groups(tmp_path: Path) -> None:
     with FakeStore(tmp_path / "store") as store, start(tmp_path / "cluster", store, 3) as cluster:

@@ -122,6 +122,20 @@ TEST(deleted_topic_is_purged_twice_despite_faults_and_a_new_leader)
     sim_for_seeds(1, 3, purge_with_faults, NULL);
 }
 
+TEST(deleted_topic_is_kept_from_its_deletion_whatever_leaders_follow)
+{
+    char id[UUID_TEXT_SIZE];
+    start(1, (struct flotilla_opts){ .controller_sets[2] = "remote.keep_deleted_topics=2m" });
+    create_with_objects("t", id);
+    delete_topic("t");
+    flotilla_run(w.f, 90000);
+    flotilla_kill(w.f, CONTROLLER(flotilla_leader(w.f)), SIM_POWER_LOSS);
+    flotilla_run(w.f, 20000);
+    assert_int_equal(sim_bucket_objects(w.bucket, id, NULL), OBJECTS + 1);
+    WANT(w.f, flotilla_run_until(w.f, has_only_marker, id, 30000));
+    stop();
+}
+
 static enum sim_bucket_fault lock_objects(void *id, const struct sim_bucket_request *r)
 {
     bool is_locked = r->verb == BUCKET_DELETE && strncmp(r->key, id, UUID_TEXT_SIZE - 1) == 0;

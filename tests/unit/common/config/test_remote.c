@@ -40,6 +40,23 @@ TEST(path_style_is_the_default_except_for_amazon)
     }
 }
 
+TEST(deleted_topics_are_kept_for_a_day_unless_delete_after_is_stated)
+{
+    static const struct {
+        const char *text;
+        int64_t keep_ms;
+    } cases[] = {
+        { "node_id: 1\n", 86400000 },
+        { "remote.delete_after: 3s\n", 3000 },
+        { "remote.delete_after: 3s\nremote.keep_deleted_topics: 1h\n", 3600000 },
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct config *c = loaded(CONFIG_CONTROLLER, cases[i].text, NO_ENVIRONMENT, NO_SETS);
+        assert_int_equal(config_remote(c)->keep_deleted_topics_ms, cases[i].keep_ms);
+        config_free(c);
+    }
+}
+
 static void assert_error(const char *text, const char *const *sets, const char *expected)
 {
     struct config *c;
