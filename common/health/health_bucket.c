@@ -5,7 +5,16 @@
 static void add_remedy(struct problems *ps, enum problem_code code, struct remedy_node node,
                        bool needs_claim)
 {
-    if (code == PROBLEM_BUCKET_MISMATCH)
+    if (code == PROBLEM_BACKUP_WITHOUT_USERS)
+        remedy_act(ps, REMEDY_RECONFIGURE, REMEDY_CONTROLLER(-1),
+                   "give every controller the same remote.backup_key_file, and keep a copy of it "
+                   "away from the cluster and the bucket");
+    else if (code == PROBLEM_BUCKET_MISMATCH && strcmp(node.role, "controller") == 0)
+        remedy_act(
+            ps, REMEDY_RECONFIGURE, node,
+            "give all nodes their `remote` options again. To give the bucket up instead, set "
+            "log.remote.storage.enable and the topics' remote.storage.enable to false");
+    else if (code == PROBLEM_BUCKET_MISMATCH)
         remedy_act(ps, REMEDY_RECONFIGURE, node, "give it the `remote` options of the other nodes");
     else if (code == PROBLEM_BUCKET_FENCED)
         remedy_act(
@@ -35,7 +44,8 @@ static void add_finding(struct problems *ps, const struct cluster_status_remote_
     enum problem_code code = problem_code_of(f->code);
     if (code == PROBLEM_CODES)
         code = f->topic.n > 0 ? PROBLEM_TIERING_FAILING : PROBLEM_BUCKET_FAILING;
-    if (code == PROBLEM_BACKUP_LATE || code == PROBLEM_BACKUP_UNUSABLE) {
+    if (code == PROBLEM_BACKUP_LATE || code == PROBLEM_BACKUP_UNUSABLE ||
+        code == PROBLEM_BACKUP_WITHOUT_USERS) {
         object = "";
     } else if (f->topic.n > 0) {
         object = problems_text(ps, "%s-%d", problems_copy(ps, f->topic), f->partition);

@@ -10,6 +10,7 @@
 
 #include "common/remote/backup_progress.h"
 #include "common/remote/bucket_node.h"
+#include "common/security/access.h"
 #include "controller/remote/backup_summary.h"
 #include "controller/restore/cluster_restore.h"
 #include "controller/restore/metadata_uploader.h"
@@ -75,6 +76,13 @@ static struct backup_health *copy_of(const struct backup_health *h, struct arena
     return reader_done(&r) == STATUS_OK ? copy : NULL;
 }
 
+static bool backup_omits_users(const struct controller *c)
+{
+    if (c->config->remote.backup_key_file[0] != '\0' || c->access == NULL) return false;
+    const struct access_tables *rows = access_rows(c->access);
+    return rows->credentials.n > 0 || rows->keys.n > 0;
+}
+
 struct backup_health *backup_monitor_conclude(struct backup_monitor *m,
                                               const struct backup_job *job,
                                               const struct remote_survey *s)
@@ -99,6 +107,7 @@ struct backup_health *backup_monitor_conclude(struct backup_monitor *m,
         h.metadata.fault = slice_of_text("the backups in the bucket are those of another cluster");
     }
     backup_summarize(&reports, &scratch, &h);
+    h.omits_users = h.metadata.partitions > 0 && backup_omits_users(m->controller);
     age_unreported(&h.records, &m->records_as_of_ms, now_ms);
     age_unreported(&h.offsets, &m->offsets_as_of_ms, now_ms);
     struct backup_health *copy = copy_of(&h, s->arena);

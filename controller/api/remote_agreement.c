@@ -6,6 +6,7 @@
 #include "controller/api/backup_monitor.h"
 #include "controller/remote/purger.h"
 #include "controller/state/query.h"
+#include "controller/state/remote_purges.h"
 
 enum { UNAVAILABLE_SHOWN_AFTER_MS = 5000 }; /* stores fail single requests all the time */
 
@@ -103,22 +104,34 @@ static void add_backups(struct findings *f, const struct backup_health *h)
     for (size_t i = 0; i < BACKUP_PARTS; i++)
         if (backup_part_is_late(backup_health_part(h, i), h->age_max_ms, &text))
             add(f, PROBLEM_BACKUP_LATE, NULL, slice_of_text(text.text));
+    if (h->omits_users)
+        add(f, PROBLEM_BACKUP_WITHOUT_USERS, NULL,
+            slice_of_text("a restore from the bucket would lose all passwords and access keys, "
+                          "because the controllers have no key to encrypt them"));
 }
 
 bool status_add_remote(struct controller *c, struct arena *a,
                        struct cluster_status_response *status)
 {
     enum { FINDINGS_PER_NODE_MAX = 3 + BROKER_BUCKET_PROBLEMS_MAX };
-    if (c->node.bucket == NULL && c->broker_buckets.brokers.n == 0) return true;
+    /* Tiering can only be turned on with a bucket. If a broker still has one, it is reported below. */
+    bool has_no_bucket = c->node.bucket == NULL && c->broker_buckets.brokers.n == 0;
+    if (has_no_bucket && !query_has_tiered_topics(metadata_group_store(c->metadata))) return true;
     struct remote_bucket_report own = bucket_report(c->node.bucket);
     struct findings f = { a, &status->remote_findings, NODE_ROLE_CONTROLLER,
                           .node_id = c->config->node_id };
     status->bucket = own.location;
     const struct backup_health *backups = backup_monitor_health(c->backups);
     size_t findings_max = (status->brokers.n + (size_t)1) * FINDINGS_PER_NODE_MAX +
-                          (backups != NULL ? backups->faults.n + BACKUP_PARTS : 0);
+                          (backups != NULL ? backups->faults.n + BACKUP_PARTS + 1 : 0);
     f.out->at = arena_array(a, findings_max, sizeof *f.out->at);
     if (f.out->at == NULL) return false;
+    if (has_no_bucket) {
+        add(&f, PROBLEM_BUCKET_MISMATCH, NULL,
+            slice_of_text("topics are tiered, but no node has a bucket. Nothing is backed up, and "
+                          "the records that are only in the bucket cannot be read"));
+        return !f.is_full;
+    }
     add_health(&f, &own);
     if (remote_purger_error(c->remote_purger)[0] != '\0')
         add(&f, PROBLEM_BUCKET_FAILING, NULL, slice_of_text(remote_purger_error(c->remote_purger)));

@@ -128,3 +128,20 @@ def test_uploading_and_verifying_need_alter_on_the_cluster(tmp_path: Path) -> No
         eventually("a visitor may check", lambda: cluster.flotilla("remote", "check", "--certs", visitor), 120)
         for words in (["upload"], ["verify"], ["verify", "--quick"]):
             assert "no Alter permission" in failure(cluster, *words, "--certs", visitor)
+
+
+def test_tiered_topics_without_any_bucket_are_a_problem_until_tiering_is_off(tmp_path: Path) -> None:
+    def is_reported() -> bool:
+        return "topics are tiered, but no node has a bucket" in cluster.flotilla("cluster", "status")
+
+    with FakeStore(tmp_path / "store") as store, BucketCluster(tmp_path / "cluster", store, remote=FAST) as cluster:
+        cluster.flotilla("topic", "create", "orders", "--wait")
+        cluster.flotilla("produce", "orders", stdin=RECORDS)
+        cluster.flotilla("remote", "upload")
+        assert not is_reported()
+        cluster.down()
+        cluster.remote = dict.fromkeys(cluster.remote)
+        cluster.up()
+        eventually("the status says so", is_reported)
+        cluster.flotilla("cluster", "config", "set", "log.remote.storage.enable", "false")
+        assert not is_reported()

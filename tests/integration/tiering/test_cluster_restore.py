@@ -194,6 +194,9 @@ def test_without_a_key_the_backup_has_no_credentials_and_still_restores_the_cont
         backup = store.objects["backup/metadata"]
         assert (b"orders" in backup, b"a-present-user" in backup, b"a-deleted-user" in backup) == (True, False, False)
         users = cluster.ask("user", "list")
+        eventually("the status warns", lambda: "backup_without_users" in cluster.flotilla("cluster", "status"))
+        verified = cluster.run("remote", "verify")
+        assert verified.returncode == 1 and "would lose all passwords" in verified.stdout
 
         (controller,) = cluster.controllers()
         lose_disks(controller)

@@ -12,7 +12,9 @@
 #include "common/remote/backup_keys.h"
 #include "common/remote/backup_progress.h"
 #include "common/remote/offsets_backup_file.h"
+#include "common/security/scram.h"
 #include "controller/restore/metadata_history.h"
+#include "proto/gen/alter_user_scram_credentials.h"
 #include "proto/gen/check_remote.h"
 #include "proto/gen/find_coordinator.h"
 #include "proto/gen/offset_commit.h"
@@ -614,6 +616,21 @@ TEST(faults_of_the_bucket_are_problems_for_as_long_as_they_last)
           has_problem("backup_late"));
     refused_keys = NULL;
     AWAIT(!has_problem(NULL));
+
+    uint8_t salted[32] = { 1 };
+    struct alter_user_scram_credentials_upsertion user = {
+        .name = slice_of_text("shop"),
+        .mechanism = SCRAM_SHA_256,
+        .iterations = SCRAM_ITERATIONS_MIN,
+        .salt = slice_of_text("a salt of 16 B.."),
+        .salted_password = slice_of(salted, sizeof salted),
+    };
+    struct alter_user_scram_credentials_request q = { .upsertions = { .at = &user, .n = 1 } };
+    struct alter_user_scram_credentials_response a;
+    CALL(&here, VIA_CONTROLLER, API_ALTER_USER_SCRAM_CREDENTIALS, alter_user_scram_credentials, 0,
+         &q, &a);
+    assert_int_equal(a.results.at->error_code, 0);
+    AWAIT(has_problem("backup_without_users"));
 
     sim_bucket_store(world.bucket, "owner/2",
                      slice_of_text("AAAAAAAAAAAAAAAAAAAAAQ\nAAAAAAAAAAAAAAAAAAAAAQ\n"));
