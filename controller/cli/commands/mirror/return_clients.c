@@ -181,7 +181,10 @@ static void plan_acls(struct mirror_return *r, struct remote *primary, struct re
         bool allows = acl.permission == ACL_PERMISSION_ALLOW;
         findings_add(
             &r->plan, allows ? return_blocker_unless_forced(r) : FINDING_WARNING, "acls", text,
-            "only the primary has it. If it was revoked, delete it there with flotilla acl delete; otherwise add it on the standby, or use --force");
+            "%s",
+            allows
+                ? "only the primary has it. If it was revoked, delete it there with flotilla acl delete; otherwise add it on the standby, or use --force"
+                : "only the primary has it, and keeps it. If it was lifted on the standby, delete it on the primary with flotilla acl delete");
     }
     for (uint32_t i = 0; i < theirs.n && !r->forward.skips_acls; i++) {
         struct acl_binding acl = access_acl_from_row(&theirs.at[i]);
