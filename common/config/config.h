@@ -209,12 +209,10 @@ const struct config_remote *config_remote(const struct config *c);
 const struct config_mirror *config_mirror(const struct config *c);
 
 /* Copies the options that can change while a process runs: `allow`, `tls`, `authorization`,
- * `deny_principals`, `log_level`, and the paths of the certificates of TLS listeners and of the HTTP
- * server. */
+ * `super_users`, `deny_principals`, `log_level`, and the paths of the certificates of TLS listeners
+ * and of the HTTP server. The other options that differ go into `restart_options` of struct
+ * config_security. `fresh` is NULL if the configuration has become invalid. */
 void config_reload(struct config *running, const struct config *fresh);
-/* The key of an option whose value differs, or NULL. Any difference between listeners is reported as
- * "listeners". */
-const char *config_first_difference(const struct config *a, const struct config *b);
 
 /* Log lines about input that was ignored or may be a mistake; NULL after the last one. */
 const char *config_warning(const struct config *c, size_t i);

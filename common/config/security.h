@@ -76,7 +76,7 @@ struct config_oauth {
     bool is_offered; /* derived: some port of this process accepts tokens */
 };
 
-/* A reload overwrites the first three fields in place, on the event loop. Read them when they are
+/* A reload overwrites the first four fields in place, on the event loop. Read them when they are
  * needed instead of keeping a copy. */
 struct config_security {
     struct config_node_tls tls;
@@ -91,6 +91,9 @@ struct config_security {
     char http_token_file[CONFIG_TEXT_SIZE];
     bool http_insecure;
     bool requires_logins; /* derived: a broker has no Kafka listener for anonymous clients */
+    /* What the last reload could not apply. It has only keys, because every peer may read it. */
+    bool is_reload_invalid;
+    char restart_options[128]; /* "rack,listeners" */
 };
 
 #endif

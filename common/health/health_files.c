@@ -1,4 +1,4 @@
-/* The problems of nodes whose files differ from the others'.
+/* The problems of nodes whose files differ from the others', or from what they run with.
  *
  * A rolling change makes the files differ for a while, and its restart loop waits for a healthy
  * cluster. A missing mechanism is therefore only a warning while brokers restart. It is an error once
@@ -98,8 +98,28 @@ static void compare_replication(struct problems *ps, const struct cluster_status
                    "give all controllers the same default.replication.factor");
 }
 
+static void add_unapplied_config(struct problems *ps,
+                                 const struct cluster_status_unapplied_config *c)
+{
+    const struct remedy_node node = { node_role_text(c->role), c->node_id };
+    const char *name = problems_text(ps, "%s %d", node.role, node.id);
+    if (c->is_invalid) {
+        if (problems_add(ps, PROBLEM_CONFIG_NOT_APPLIED, name,
+                         "%s keeps its previous options, because its configuration is invalid",
+                         name))
+            remedy_act(ps, REMEDY_REPAIR, node,
+                       "correct the error that its log names, and send it SIGHUP again");
+    } else if (problems_add(ps, PROBLEM_CONFIG_NOT_APPLIED, name,
+                            "%s applies its changes of %s only at a restart", name,
+                            problems_copy(ps, c->restart_options))) {
+        remedy_act(ps, REMEDY_RECONFIGURE, node, "restart %s", name);
+    }
+}
+
 void health_of_files(struct problems *ps, const struct cluster_status_response *s)
 {
+    for (uint32_t i = 0; i < s->unapplied_configs.n; i++)
+        add_unapplied_config(ps, &s->unapplied_configs.at[i]);
     for (uint32_t i = 0; i < s->controllers.n; i++) compare_replication(ps, &s->controllers.at[i]);
     for (uint32_t i = 0; i < s->brokers.n; i++) {
         const struct cluster_status_broker *b = &s->brokers.at[i];

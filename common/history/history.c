@@ -75,7 +75,11 @@ static void on_change(void *arg, const struct audit_event *change)
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
     if (change->kind == AUDIT_RELOAD)
-        history_record_node(h, "reload", "reloaded its configuration and certificates");
+        history_record_node(h, "reload",
+                            change->outcome == AUDIT_SUCCESS
+                                ? "reloaded its configuration and certificates"
+                                : arena_printf(&arena, "did not reload everything: %s",
+                                               change->detail));
     else
         for (uint32_t i = 0; history_change_describe(change, i, &arena, &entry); i++)
             history_record(h, entry);

@@ -21,6 +21,9 @@ struct security_status {
     char full_listener[32];
     uint8_t token_use;         /* enum token_use; also without is_configured */
     uint32_t groups_claim_crc; /* the CRC-32C of oauth.groups_claim, with TOKEN_USE_WITH_GROUPS */
+    /* As in struct config_security, also without is_configured. */
+    bool is_config_invalid;
+    char restart_options[128];
 };
 
 #endif

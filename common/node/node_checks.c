@@ -106,9 +106,12 @@ static void find_full(void *name, struct listener *l)
 void node_checks_refresh(struct node *n)
 {
     const struct secure *secure = n->env->secure;
-    struct security_status status = { .authorization = n->identity.security.authorization,
-                                      .token_use = n->identity.security.token_use,
-                                      .groups_claim_crc = n->identity.security.groups_claim_crc };
+    const struct security_status *before = &n->identity.security;
+    struct security_status status = { .authorization = before->authorization,
+                                      .token_use = before->token_use,
+                                      .groups_claim_crc = before->groups_claim_crc,
+                                      .is_config_invalid = before->is_config_invalid };
+    memcpy(status.restart_options, before->restart_options, sizeof status.restart_options);
     if (secure != NULL) {
         status.tls_mode = (uint8_t)secure->mode;
         status.has_reload_failed = secure->has_reload_failed;

@@ -322,8 +322,28 @@ void node_security_free(struct node *n)
     free(n->security);
 }
 
+/* False, with the reason, if the node's files are not wholly in effect. */
+static bool is_reload_complete(const struct node *n, struct err *why)
+{
+    const struct config_security *file = n->security->file;
+    if (file->is_reload_invalid)
+        err_set(why, "its configuration is invalid, so the previous options stay in use");
+    else if (n->env->secure != NULL && n->env->secure->has_reload_failed)
+        err_set(why, "its certificate files are unusable, so the previous ones stay in use");
+    else if (file->restart_options[0] != '\0')
+        err_set(why, "changes of %s take effect only after a restart", file->restart_options);
+    else
+        return true;
+    return false;
+}
+
 void node_security_reload(struct node *n, const struct config_security *config)
 {
+    struct security_status *status = &n->identity.security;
+    struct err why;
+    static_assert(sizeof status->restart_options == sizeof config->restart_options);
+    status->is_config_invalid = config->is_reload_invalid;
+    memcpy(status->restart_options, config->restart_options, sizeof status->restart_options);
     use_config(n, config);
     enum authorizer_mode mode = authorizer_mode(service_authorizer(n->service));
     if (mode != (enum authorizer_mode)config->authorization)
@@ -333,9 +353,11 @@ void node_security_reload(struct node *n, const struct config_security *config)
             "with flotilla cluster config %s cluster=%s",
             MODES[config->authorization], authorizer_mode_name(mode));
     audit_reopen(service_audit(n->service));
+    bool is_complete = is_reload_complete(n, &why);
     audit_record(service_audit(n->service),
                  &(struct audit_event){ .kind = AUDIT_RELOAD,
-                                        .outcome = AUDIT_SUCCESS,
-                                        .detail = MODES[config->authorization] });
+                                        .outcome = is_complete ? AUDIT_SUCCESS : AUDIT_FAILURE,
+                                        .detail = is_complete ? MODES[config->authorization]
+                                                              : why.text });
     gate_reload(service_gate(n->service));
 }

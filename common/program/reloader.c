@@ -117,19 +117,19 @@ static void read_work(struct env_job *job)
 static void apply(struct reloader *r)
 {
     struct trace *trace = r->opts.env->trace;
+    config_reload(r->opts.config, r->fresh);
     if (r->fresh == NULL) {
         r->failures++;
         TRACE_ERROR(trace,
                     "configuration reload failed; the previous options stay in use error=\"%.*s\"",
                     (int)strcspn(r->error, "\n"), r->error);
     } else {
-        config_reload(r->opts.config, r->fresh);
         trace_set_level(trace, r->opts.program == CONFIG_BROKER
                                    ? config_broker(r->fresh)->log_level
                                    : config_controller(r->fresh)->log_level);
-        const char *key = config_first_difference(r->opts.config, r->fresh);
-        if (key != NULL)
-            TRACE_WARN(trace, "a changed option takes effect only after a restart key=%s", key);
+        const char *keys = config_security(r->opts.config)->restart_options;
+        if (keys[0] != '\0')
+            TRACE_WARN(trace, "a changed option takes effect only after a restart key=%s", keys);
         TRACE_INFO(trace, "configuration reloaded");
     }
     tls_reload(r->tls, current_settings(r));

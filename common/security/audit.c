@@ -340,7 +340,8 @@ void audit_record(struct audit *a, const struct audit_event *event)
 {
     if (a == NULL || a->is_closing) return;
     bool is_change = event->kind == AUDIT_CHANGE || event->kind == AUDIT_RELOAD;
-    if (is_change && event->outcome == AUDIT_SUCCESS && a->on_change != NULL)
+    if (is_change && (event->outcome == AUDIT_SUCCESS || event->kind == AUDIT_RELOAD) &&
+        a->on_change != NULL)
         a->on_change(a->on_change_arg, event);
     if (a->path == NULL) return;
     struct body body;

@@ -24,6 +24,14 @@ static void add(struct controller *c, enum process_role role, int32_t node_id, s
             .node_id = node_id,
             .name = arena_slice(arena, slice_of_text(status->full_listener)),
         };
+    if (status->is_config_invalid || status->restart_options[0] != '\0')
+        a->unapplied_configs.at[a->unapplied_configs.n++] =
+            (struct cluster_status_unapplied_config){
+                .role = (enum node_role)role,
+                .node_id = node_id,
+                .is_invalid = status->is_config_invalid,
+                .restart_options = arena_slice(arena, slice_of_text(status->restart_options)),
+            };
     a->security.at[a->security.n++] = (struct cluster_status_process_security){
         .role = (enum node_role)role,
         .node_id = node_id,
@@ -107,8 +115,9 @@ void security_report_add(struct controller *c, struct arena *arena,
     bool is_used = access_mode(c->access) != AUTHORIZER_OFF;
     uint32_t n = a->controllers.n + a->brokers.n;
     bool has_room = cluster_status_process_security_array_init(&a->security, arena, n) &&
-                    cluster_status_full_listener_array_init(&a->full_listeners, arena, n);
-    a->security.n = a->full_listeners.n = 0;
+                    cluster_status_full_listener_array_init(&a->full_listeners, arena, n) &&
+                    cluster_status_unapplied_config_array_init(&a->unapplied_configs, arena, n);
+    a->security.n = a->full_listeners.n = a->unapplied_configs.n = 0;
     if (!has_room) return;
     node_checks_refresh(&c->node);
     for (uint32_t i = 0; i < a->controllers.n; i++)

@@ -235,12 +235,24 @@ def test_invalid_configuration_is_logged_and_changes_nothing(cluster):
         cluster.wait_line("controller1", "configuration reload failed.*allow: 'nonsense'.*", 60)
         wait_for_metric(cluster, "config_reload_failures_total", 1, "controller1")
         assert {process["authorization"] for process in cluster.cluster_status()["security"]} == {"enforce"}
+        wait_for_status(cluster, "config_not_applied: controller 1 keeps its previous options")
+        assert "did not reload everything: its configuration is invalid" in cluster.flotilla("cluster", "events")
+    eventually("the problem ends", lambda: "config_not_applied" not in cluster.flotilla("cluster", "status"))
 
 
 def test_reload_names_an_option_that_needs_a_restart(cluster):
     assert cluster.count_lines("broker1", "only after a restart") == 0
     with configured(cluster, "broker1", "rack: a"):
         cluster.wait_line("broker1", "a changed option takes effect only after a restart key=rack", 60)
+        wait_for_status(cluster, "config_not_applied: broker 1 applies its changes of rack only at a restart")
+    eventually("the problem ends", lambda: "config_not_applied" not in cluster.flotilla("cluster", "status"))
+
+
+def test_reload_appoints_and_demotes_a_super_user(cluster):
+    with cluster.wire("broker1", certs=cluster.issue_user("root")) as root:
+        with configured(cluster, "broker1", "super_users: [User:root]"):
+            eventually("it may describe the topic", lambda: describe_topic(root) == 0, 60)
+        assert describe_topic(root) == TOPIC_AUTHORIZATION_FAILED
 
 
 def test_reload_applies_allow_and_deny_principals_but_no_laxer_mode(cluster):

@@ -7,6 +7,7 @@
 #include "tests/lib/c/test.h"
 
 #include "broker/agent/caught_up.h"
+#include "broker/broker.h"
 #include "common/config/staging_topic.h"
 #include "proto/gen/find_coordinator.h"
 #include "proto/gen/init_producer_id.h"
@@ -500,6 +501,25 @@ STORY(a_certificate_fails_the_check_only_once_it_has_expired)
     op.act = renew;
     follow_advice();
     end_scene();
+}
+
+static void reload_invalid_file(void *broker)
+{
+    struct broker *b = broker;
+    ((struct config_broker *)b->config)->security.is_reload_invalid = true;
+    broker_reload(b);
+}
+
+STORY(a_failed_reload_is_a_warning_until_the_file_is_in_effect)
+{
+    begin_with(seed, usual_options());
+    int node = any_broker();
+    sim_process_call(flotilla_process(f, node), reload_invalid_file,
+                     flotilla_broker(f, node - BROKER(0)));
+    AWAIT(PROBLEM_CONFIG_NOT_APPLIED);
+    assert_true(is_healthy());
+    restart_with(node, NULL);
+    repair_and_end();
 }
 
 STORY(a_listener_at_its_limit_is_a_warning_until_the_limit_is_raised)

@@ -68,6 +68,7 @@ TEST(no_two_fields_of_a_program_share_bytes_and_none_is_without_a_row)
                 assert_int_equal(used[(size_t)o->at[program] + at]++, 0);
         }
         for (size_t at = 0; at < sizes[program]; at++) unused += used[at] == 0;
+        unused -= sizeof((struct config_security){ 0 }.restart_options); /* a result of reloads */
         size_t listeners = program == CONFIG_BROKER ? sizeof(struct config_listeners) : 0;
         assert_in_range(unused, listeners, listeners + 64); /* the rest is padding */
     }

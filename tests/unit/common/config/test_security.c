@@ -125,7 +125,8 @@ TEST(printed_security_options_load_as_the_same_values)
         "authentication: [PLAIN, mtls]") "super_users: ['User:CN=a,O=\"b\"', 'User:it''s']\nmax.connections.per.ip: 5\nmax.connections: 50");
     char *text = config_print(c);
     struct config *again = broker(text);
-    assert_null(config_first_difference(c, again));
+    config_reload(again, c);
+    assert_string_equal(config_security(again)->restart_options, "");
     assert_string_equal(config_security(c)->super_users.item[0], "User:CN=a,O=\"b\"");
     free(text);
     config_free(c);
@@ -136,12 +137,16 @@ TEST(reload_changes_only_what_can_change_and_names_the_rest)
 {
     struct config *running = broker(NODE_TLS KAFKA("authentication: mtls"));
     struct config *fresh = broker(NODE_TLS KAFKA(
-        "authentication: mtls, tls: {cert: a, key: b}") "tls.cluster: dial\nauthorization: audit\nallow: 10.0.0.0/8\ndeny_principals: User:x");
-    struct config *plaintext = broker(NODE_TLS KAFKA("insecure: true"));
+        "authentication: mtls, tls: {cert: a, key: b}") "tls.cluster: dial\nauthorization: audit\nallow: 10.0.0.0/8\ndeny_principals: User:x\nsuper_users: User:y");
+    struct config *plaintext = broker(NODE_TLS KAFKA("insecure: true") "rack: b");
     config_reload(running, fresh);
-    assert_null(config_first_difference(running, fresh));
+    assert_string_equal(config_security(running)->restart_options, "");
+    assert_string_equal(config_security(running)->super_users.item[0], "User:y");
+    config_reload(running, NULL);
+    assert_true(config_security(running)->is_reload_invalid);
     config_reload(running, plaintext);
-    assert_string_equal(config_first_difference(running, plaintext), "listeners");
+    assert_false(config_security(running)->is_reload_invalid);
+    assert_string_equal(config_security(running)->restart_options, "rack,listeners,authorization");
     assert_int_equal(config_security(running)->authorization, CONFIG_AUTHORIZATION_ENFORCE);
     assert_true(config_broker(running)->listeners.item[0].tls.enabled);
     config_free(running);
@@ -156,7 +161,7 @@ TEST(first_certificate_of_a_controller_takes_effect_only_after_a_restart)
     config_reload(running, fresh);
     assert_int_equal(config_security(running)->tls.cluster, CONFIG_CLUSTER_TLS_OFF);
     assert_int_equal(config_security(running)->authorization, CONFIG_AUTHORIZATION_OFF);
-    assert_non_null(config_first_difference(running, fresh));
+    assert_non_null(strstr(config_security(running)->restart_options, "tls.cert"));
     config_free(running);
     config_free(fresh);
 }
