@@ -21,6 +21,11 @@ bool confirm_is_explicit(const struct cli *cli)
     return args_has(cli->args, "yes") || confirm_has_terminal(cli);
 }
 
+bool confirm_is_missing(const struct cli *cli)
+{
+    return cli->step == NULL && cli->opts->relay == NULL && !confirm_is_explicit(cli);
+}
+
 /* The console also asks this about commands that have no --yes. */
 bool confirm_will_ask(const struct cli *cli)
 {
@@ -45,6 +50,17 @@ static bool read_yes(int fd)
     return has_word && (strcasecmp(word, "y") == 0 || strcasecmp(word, "yes") == 0);
 }
 
+/* A profile or a variable chooses the cluster without a trace on the command line. */
+static void name_cluster(struct cli *cli)
+{
+    const struct cluster_choice *c = &cli->cluster;
+    const char *addresses = c->controllers != NULL ? c->controllers : c->bootstrap;
+    char *line = escape_line(
+        slice_of_text(arena_printf(&cli->arena, "Cluster: %s, from %s", addresses, c->label)));
+    fprintf(cli->opts->err, "%s\n", line);
+    free(line);
+}
+
 __attribute__((format(printf, 2, 0))) static bool ask(struct cli *cli, const char *format,
                                                       va_list list)
 {
@@ -53,6 +69,7 @@ __attribute__((format(printf, 2, 0))) static bool ask(struct cli *cli, const cha
     ASSERT(n >= 0);
     char *escaped = escape_line(slice_of_text(question));
     cli_progress(cli, NULL);
+    name_cluster(cli);
     fprintf(cli->opts->err, "%s [y/N] ", escaped);
     fflush(cli->opts->err);
     free(escaped);
