@@ -321,7 +321,15 @@ def test_acl_commands_expand_roles_and_name_the_deciding_rule(shared_cluster):
     assert shared_cluster.run("acl", "delete", "erin", "--all", "--topic", "out").returncode == USAGE
     assert len(summary("delete", *consumer)) == 3
     assert shared_cluster.run("acl", "delete", *consumer).returncode == NOT_FOUND
-    assert len(summary("delete", "erin", "--all")) == 6
+    assert len(summary("delete", "erin", "--all")) == 5
+    assert "User:erin keeps 1 Deny" in shared_cluster.run("acl", "delete", "erin", "--all", "--if-exists").stderr
+    assert summary("delete", "erin", "--all", "--deny") == [("Topic", "Read")]
+
+
+def test_a_new_user_is_told_of_the_allows_of_its_name(shared_cluster):
+    shared_cluster.flotilla("acl", "add", "heir", "--operation", "read", "--topic", "estate")
+    done = shared_cluster.run("user", "create", "heir", stdin="a long password\n")
+    assert (done.returncode, "gets the 1 Allow that its name already has" in done.stderr) == (0, True)
 
 
 def test_quota_commands_take_sizes_and_defaults(shared_cluster):

@@ -534,7 +534,7 @@ TEST(a_deny_that_stops_an_empty_staging_topic_fails_the_check)
     assert_int_equal(operator_runs(&op, "cluster status --check"), 1);
     assert_false(is_reported_with_owner("10.0.0.9 Group:/pay\tUser:pat\tGroup:/pay"));
     assert_true(is_reported_with_owner("10.0.0.9 Group:/pay\tUser:jo\tGroup:/ext/a\tGroup:/pay"));
-    RUN("acl delete --yes Group:/ext --all");
+    RUN("acl delete --yes Group:/ext --all --deny");
     assert_false(operator_sees(&op, PROBLEM_DENY_STOPS_STAGING));
     story_end();
 }

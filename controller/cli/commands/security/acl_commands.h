@@ -12,6 +12,8 @@ int acl_commands_parse(struct cli *cli, struct acl_list *out);
 int acl_commands_add(struct cli *cli, struct acl_list acls);
 /* Not for a dry run. */
 int acl_commands_delete(struct cli *cli, struct acl_list acls);
+/* For a new user: warns if its name has Allows, which may be those of a deleted user. */
+int acl_commands_warn_of_inherited(struct cli *cli, const char *user);
 /* Whether the caller has Alter on the cluster, as changes of ACLs and users need. */
 int acl_commands_check_may_alter(struct cli *cli, const char *what);
 /* Whether the cluster refuses new ACLs because authorization is off. It still lists ACLs then. */
