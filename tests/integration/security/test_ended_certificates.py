@@ -58,6 +58,17 @@ def test_the_cli_rejects_a_revoked_server_until_the_revocation_is_undone(tmp_pat
         assert revoked(cluster) == {}
 
 
+def test_a_directory_revokes_every_certificate_that_renewals_have_replaced(tmp_path):
+    with SecureCluster(tmp_path / "cluster") as cluster:
+        issued = [cluster.ask("cert", "issue", cluster.certs, "--for-user", "ann", "--renew")[0]["fingerprint"]
+                  for _ in range(4)]
+        assert cluster.run("cert", "revoke", cluster.certs).returncode == 2
+        cluster.flotilla("cert", "revoke", cluster.certs / "user-ann/previous")
+        assert set(revoked(cluster)) == set(issued[:3])
+        cluster.flotilla("cert", "revoke", cluster.certs / "user-ann")
+        assert set(revoked(cluster)) == set(issued)
+
+
 def test_the_cli_learns_revocations_and_their_undoing_from_a_broker(tmp_path, monkeypatch):
     def known_to_colleague():
         with monkeypatch.context() as patch:

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/base/hex.h"
 #include "common/base/text.h"
 #include "controller/cli/files/output_file.h"
 
@@ -119,6 +120,35 @@ static enum status write_yaml(const struct cert_directory *d, const char *direct
     return s;
 }
 
+/* A certificate can be revoked only by its fingerprint, so no renewal may forget one. A file that is
+ * missing or holds no certificate has none. */
+static enum status archive_certificate(struct env *env, const char *directory, const char *name,
+                                       struct err *err)
+{
+    char path[CERT_PATH_SIZE], archive[CERT_PATH_SIZE], hex[2 * SECURE_FINGERPRINT_BYTES + 1];
+    char archived_name[sizeof hex + sizeof ".pem"];
+    struct secure_peer peer;
+    struct err ignored;
+    if (tls_certificate_read(env, join(directory, name, path), &peer, &ignored) != STATUS_OK)
+        return STATUS_OK;
+    snprintf(archived_name, sizeof archived_name, "%s.pem",
+             hex_encode(slice_of(peer.fingerprint, sizeof peer.fingerprint), hex));
+    join(directory, CERT_ARCHIVE, archive);
+    enum status s = explain(env, env_path_make_folder(env, archive), archive, err);
+    if (s == STATUS_OK) s = copy_file(env, path, archive, archived_name, err);
+    if (s == STATUS_OK) s = explain(env, env_path_sync_folder(env, archive), archive, err);
+    return s != STATUS_OK ? s : explain(env, env_path_sync_folder(env, directory), directory, err);
+}
+
+static enum status keep_previous(struct env *env, const char *directory, struct err *err)
+{
+    char path[CERT_PATH_SIZE];
+    enum status s = archive_certificate(env, directory, CERT_PREVIOUS_FILE, err);
+    if (s == STATUS_OK) s = archive_certificate(env, directory, "cert.pem", err);
+    if (s != STATUS_OK) return s;
+    return copy_file(env, join(directory, "cert.pem", path), directory, CERT_PREVIOUS_FILE, err);
+}
+
 enum status cert_directory_write_entry(const struct cert_directory *d,
                                        const struct cert_entry *entry,
                                        const struct tls_issued *issued, struct err *err)
@@ -127,7 +157,7 @@ enum status cert_directory_write_entry(const struct cert_directory *d,
     struct env *env = d->env;
     join(d->path, entry->name, directory);
     bool is_renewal = env_path_exists(env, join(directory, "cert.pem", path)) == STATUS_OK;
-    enum status s = is_renewal ? copy_file(env, path, directory, "previous-cert.pem", err)
+    enum status s = is_renewal ? keep_previous(env, directory, err)
                                : explain(env, env_path_make_folder(env, directory), directory, err);
     if (s == STATUS_OK)
         s = copy_file(env, join(d->path, CERT_CA_FILE, path), directory, CERT_CA_FILE, err);

@@ -5,6 +5,7 @@
  *       ca.pem             a copy of the bundle
  *       cert.pem, key.pem
  *       previous-cert.pem  after a renewal
+ *       previous/FINGERPRINT.pem  every certificate that a renewal has replaced
  *       tls.yaml           of a node: the lines for its configuration file
  *
  * Keys get mode 0600. A file is replaced by renaming, because a running node may be reading it. */
@@ -15,6 +16,8 @@
 
 #define CERT_CA_FILE "ca.pem"
 #define CERT_CA_KEY_FILE "ca-key.pem"
+#define CERT_PREVIOUS_FILE "previous-cert.pem"
+#define CERT_ARCHIVE "previous"
 
 enum { CERT_HOSTS_MAX = 36, CERT_PATH_SIZE = 4096, CA_DAYS = 3650 };
 
