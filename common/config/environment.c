@@ -1,9 +1,9 @@
 /* Options from the environment: FLOTILLA_LOG__SEGMENT__BYTES is log.segment.bytes.
  *
  * A variable that misspells an option stops the start (misspelled_variable.h). A process also inherits
- * variables that were not meant for it, so any other causes only a warning. The exception is a KAFKA_
- * variable that asks to keep records that the broker would delete. No message has the value, which may
- * be a secret. */
+ * variables that were not meant for it, so any other causes only a warning. The exceptions are a KAFKA_
+ * variable that asks to keep records that the broker would delete, and one that names a data directory
+ * while the node has its default one. No message has the value, which may be a secret. */
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -172,9 +172,32 @@ static bool refuse_deletion(struct slice variable, const char *key, struct err *
     return false;
 }
 
+/* The operator has then probably mounted a volume at Kafka's path. The image's own path would be an
+ * anonymous volume, which a new container does not get. */
+static bool check_kafka_directory(struct config *c, char *const *environment, struct err *err)
+{
+    static const char image_data[] = "/var/lib/flotilla"; /* of configs/container-*.yaml */
+    struct config_slot data = config_slot_named(c, "data");
+    struct slice variable, value;
+    char escaped[TRACE_ESCAPED_SIZE];
+    bool is_preset =
+        data.origin->source == CONFIG_FROM_DEFAULT ||
+        (data.origin->source == CONFIG_FROM_FILE && strcmp(data.field, image_data) == 0);
+    if (!is_preset ||
+        (!find_kafka_variable(environment, "log.dirs", &variable, &value) &&
+         !find_kafka_variable(environment, "log.dir", &variable, &value)) ||
+        slice_equal_text(value, data.field))
+        return true;
+    err_set(
+        err,
+        "environment %s: has no effect, so the node would keep its data in %s: remove it to accept that, or set FLOTILLA_DATA for a new node",
+        trace_escape(variable, escaped), (const char *)data.field);
+    return false;
+}
+
 /* A KAFKA_ variable may belong to a Kafka on the same machine, so it stops the start only if the value
- * in effect would delete what it asks to keep. */
-bool config_check_kafka_variables(const struct config *c, char *const *environment, struct err *err)
+ * in effect would lose what it asks to keep. */
+bool config_check_kafka_variables(struct config *c, char *const *environment, struct err *err)
 {
     static const struct {
         const char *key;
@@ -183,6 +206,7 @@ bool config_check_kafka_variables(const struct config *c, char *const *environme
                   { "log.retention.minutes", 60000 },
                   { "log.retention.hours", 3600000 } };
     struct slice variable, value;
+    if (!check_kafka_directory(c, environment, err)) return false;
     if (c->program != CONFIG_BROKER) return true;
     const struct config_broker *b = config_broker(c);
     for (size_t i = 0; i < sizeof times / sizeof *times; i++) {

@@ -79,8 +79,7 @@ __attribute__((format(printf, 5, 6))) bool config_refuse(const struct config *c,
 /* environment.c */
 bool config_load_environment(struct config *c, const struct config_sources *from, struct err *err);
 /* environment.c: for a loaded configuration. */
-bool config_check_kafka_variables(const struct config *c, char *const *environment,
-                                  struct err *err);
+bool config_check_kafka_variables(struct config *c, char *const *environment, struct err *err);
 /* data_path.c: expands and checks `data` once all sources have been read. */
 bool config_resolve_data_path(struct config *c, const struct config_sources *from, struct err *err);
 /* check.c: fills in what is made from other values, then looks at what must fit together. */

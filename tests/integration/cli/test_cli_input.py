@@ -2,6 +2,7 @@
 
 import json
 import subprocess
+from pathlib import Path
 
 import pytest
 from cluster import build_bin, eventually
@@ -121,6 +122,16 @@ def test_address_lists_may_have_spaces_and_listener_names(shared_cluster, topic)
     broker, controller = shared_cluster.bootstrap, shared_cluster.controller_addresses
     output(shared_cluster, "consume", topic, "--bootstrap", f"PLAINTEXT://{broker}, {broker}")
     output(shared_cluster, "topic", "list", "--controllers", f"{controller}, {controller}", "--timeout", "1 min")
+
+
+@pytest.mark.parametrize("node", ["broker", "controller"])
+def test_the_images_node_does_not_start_with_kafkas_data_directory(node, tmp_path):
+    lines = (Path(__file__).parents[3] / f"configs/container-{node}.yaml").read_text().splitlines()
+    (tmp_path / "node.yaml").write_text(next(line for line in lines if line.startswith("data:")))
+    done = subprocess.run([build_bin() / f"flotilla-{node}", "--check-config", "--config", tmp_path / "node.yaml"],
+                          env={"KAFKA_LOG_DIRS": "/var/lib/kafka/data"}, text=True, capture_output=True, check=False,
+                          timeout=60)
+    assert done.returncode != 0 and "would keep its data in /var/lib/flotilla" in done.stderr, done.stderr
 
 
 def test_a_server_warns_about_ignored_variables_and_keeps_a_literal_data_directory(tmp_path):

@@ -98,6 +98,31 @@ TEST(what_is_wrong_is_said_with_the_programs_name)
     assert_null(config);
 }
 
+TEST(kafkas_data_directory_stops_a_node_that_has_chosen_none)
+{
+    static const struct {
+        const char *variable, *set;
+        enum config_start expected;
+    } rows[] = {
+        { "KAFKA_LOG_DIRS=/var/lib/kafka/data", "log_level=info", CONFIG_START_REFUSED },
+        { "KAFKA_CFG_LOG_DIR=/bitnami/kafka", "log_level=info", CONFIG_START_REFUSED },
+        { "KAFKA_LOG_DIRS=/var/lib/kafka/data", "data=/srv/node", CONFIG_START_RUN },
+        { "KAFKA_LOG_DIRS=", "log_level=info", CONFIG_START_RUN },
+    };
+    for (size_t i = 0; i < 2 * sizeof rows / sizeof *rows; i++) {
+        char *const argv[] = { (char *)"x", (char *)"--set", (char *)rows[i / 2].set, NULL };
+        char *const environment[] = { (char *)rows[i / 2].variable, NULL };
+        struct config *config;
+        char *text;
+        assert_int_equal(config_start(i % 2 == 0 ? CONFIG_BROKER : CONFIG_CONTROLLER, 3, argv,
+                                      environment, read_never, &config, &text),
+                         rows[i / 2].expected);
+        if (config == NULL) assert_non_null(strstr(text, "FLOTILLA_DATA"));
+        free(text);
+        config_free(config);
+    }
+}
+
 TEST(a_kafka_variable_stops_only_a_broker_that_would_delete_what_it_asks_to_keep)
 {
     static const struct {
