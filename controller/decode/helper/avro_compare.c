@@ -200,6 +200,13 @@ static bool is_promotion(enum avro_kind from, enum avro_kind to)
            (from == AVRO_STRING && to == AVRO_BYTES) || (from == AVRO_BYTES && to == AVRO_STRING);
 }
 
+/* Schema resolution converts neither a unit nor a scale, so the reader would get another value. */
+static bool changes_meaning(const struct avro_type *reader, const struct avro_type *writer)
+{
+    return reader->logical != AVRO_PLAIN && writer->logical != AVRO_PLAIN &&
+           (reader->logical != writer->logical || reader->scale != writer->scale);
+}
+
 static bool decide_read(struct comparison *c, const struct comparison_question *q)
 {
     const struct avro_type *reader = q->reader, *writer = q->writer;
@@ -210,6 +217,11 @@ static bool decide_read(struct comparison *c, const struct comparison_question *
         return holds;
     }
     if (reader->kind == AVRO_UNION) return can_read_with_a_branch(c, reader, writer);
+    if (changes_meaning(reader, writer))
+        return comparison_fail(
+            c, "LOGICAL_TYPE_CHANGED",
+            "the %s schema has another logical type, unit or scale than the %s schema", c->reader,
+            c->writer);
     if (reader->kind != writer->kind)
         return is_promotion(writer->kind, reader->kind) ||
                comparison_fail(c, "TYPE_MISMATCH",

@@ -25,6 +25,18 @@ Field::Type encoding_of(const Field *field)
     }
 }
 
+// A reader with fewer bits than the writer cuts a value off without an error.
+int bits_of(const Field *field)
+{
+    switch (field->cpp_type()) {
+    case Field::CPPTYPE_BOOL: return 1;
+    case Field::CPPTYPE_INT32:
+    case Field::CPPTYPE_UINT32:
+    case Field::CPPTYPE_ENUM: return 32;
+    default: return 64;
+    }
+}
+
 std::string type_of(const Field *field)
 {
     const pb::Descriptor *message = field->message_type();
@@ -102,6 +114,7 @@ struct checker {
         const pb::Descriptor *read = reader->message_type(), *written = writer->message_type();
         if (read == nullptr && written == nullptr) {
             if (encoding_of(reader) != encoding_of(writer)) return "FIELD_SCALAR_KIND_CHANGED";
+            if (bits_of(reader) < bits_of(writer)) return "FIELD_SCALAR_NARROWED";
             bool may_be_packed = encoding_of(reader) != Field::TYPE_BYTES;
             return may_be_packed && reader->is_repeated() != writer->is_repeated()
                        ? "FIELD_NUMERIC_LABEL_CHANGED"

@@ -277,6 +277,25 @@ TEST(avro_changes_follow_schema_resolution)
     assert_changes(AVRO, changes);
 }
 
+#define LOGICAL(type, name, rest) "{'type':'" type "','logicalType':'" name "'" rest "}"
+
+TEST(avro_logical_types_must_keep_their_unit_and_scale)
+{
+    const struct change changes[] = {
+        { LOGICAL("long", "timestamp-millis", ""), LOGICAL("long", "timestamp-micros", ""),
+          "LOGICAL_TYPE_CHANGED" },
+        { LOGICAL("int", "time-millis", ""), "['null'," LOGICAL("long", "time-micros", "") "]",
+          "MISSING_UNION_BRANCH" },
+        { LOGICAL("bytes", "decimal", ",'precision':9,'scale':2"),
+          LOGICAL("bytes", "decimal", ",'precision':9,'scale':3"), "LOGICAL_TYPE_CHANGED" },
+        { LOGICAL("bytes", "decimal", ",'precision':9,'scale':2"),
+          LOGICAL("bytes", "decimal", ",'precision':12,'scale':2"), "" },
+        { "'long'", LOGICAL("long", "timestamp-millis", ""), "" },
+        { 0 },
+    };
+    assert_changes(AVRO, changes);
+}
+
 TEST(protobuf_changes_must_keep_the_encoding)
 {
     const struct change changes[] = {
@@ -285,6 +304,10 @@ TEST(protobuf_changes_must_keep_the_encoding)
         { MESSAGE(""), PROTO3 "package p; message M {}", "PACKAGE_CHANGED" },
         { MESSAGE("message N {}"), MESSAGE(""), "MESSAGE_REMOVED at M.N:" },
         { MESSAGE("int32 a = 1;"), MESSAGE("sint32 a = 1;"), "FIELD_SCALAR_KIND_CHANGED at M.a:" },
+        { MESSAGE("int64 a = 1;"), MESSAGE("int32 a = 1;"), "FIELD_SCALAR_NARROWED at M.a:" },
+        { MESSAGE("sint64 a = 1;"), MESSAGE("sint32 a = 1;"), "FIELD_SCALAR_NARROWED at M.a:" },
+        { MESSAGE("int32 a = 1;"), MESSAGE("bool a = 1;"), "FIELD_SCALAR_NARROWED at M.a:" },
+        { MESSAGE("int32 a = 1;"), MESSAGE("E a = 1; enum E { X = 0; }"), "" },
         { MESSAGE("bytes a = 1;"), MESSAGE("M a = 1;"), "FIELD_KIND_CHANGED at M.a:" },
         { MESSAGE("M a = 1;"), MESSAGE("N a = 1; message N {}"),
           "FIELD_NAMED_TYPE_CHANGED at M.a:" },
