@@ -101,6 +101,9 @@ static int read_part(struct cli *cli, struct decoder *d, const json_t *parameter
         !data_format_has_schema(in.format))
         return read_field(cli, parameters, name, arena_printf(&cli->arena, "the %s", name),
                           record_part_of(out, part));
+    in.original =
+        base64_decode_in(&cli->arena,
+                         slice_of_text(part_parameter(cli, parameters, part, "original_base64")));
     int failed = view_schema_authorize_use(cli, topic, schema.subject);
     if (failed != CLI_DONE) return failed;
     if (schema_choice_resolve(&schema, decoder_registry(d), &err) == STATUS_OK &&

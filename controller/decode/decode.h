@@ -71,6 +71,8 @@ struct encode_input {
     /* For a format with a schema, unless the part has a file: */
     const char *schema; /* an id that schema_choice.h has found */
     const char *type;   /* a Protobuf message or a branch of an Avro union; may be NULL */
+    /* The part's bytes before `text` was edited, or null. Avro's unions then keep their branches. */
+    struct slice original;
 };
 
 /* Sets the part of the record, and the header with its schema id if it has one. The bytes are in

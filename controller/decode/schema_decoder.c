@@ -44,6 +44,8 @@ struct job {
     enum schema_purpose purpose;
     struct slice body[2];    /* message indexes and a payload, or a type's name and JSON */
     enum data_format format; /* of the schema, once it is loaded */
+    struct slice edit_head;  /* the original payload and the type's name, if an edit is encoded */
+    bool has_choices;        /* of the schema that was just parsed */
     struct slice response;
     char subject[SCHEMA_SUBJECT_SIZE];
     char key[SCHEMA_KEY_SIZE];
@@ -136,14 +138,15 @@ static enum status parse(struct schema_decoder *d, struct job *j, enum data_form
     static const enum helper_request requests[] = { [FORMAT_AVRO] = HELPER_LOAD_AVRO,
                                                     [FORMAT_PROTOBUF] = HELPER_LOAD_PROTOBUF,
                                                     [FORMAT_JSON_SCHEMA] = HELPER_LOAD_JSON };
-    struct slice ignored;
+    struct slice response;
     struct helper_call call = {
         .request = requests[format],
         .slot = schema_slots_vacate(&d->slots),
         .body = { files },
     };
     for (size_t i = 0; i < 4; i++) helper_batch_drop_results(&d->batches[i / 2][i % 2]);
-    enum helper_result result = call_helper(d, j, &call, NULL, &ignored);
+    enum helper_result result = call_helper(d, j, &call, NULL, &response);
+    j->has_choices = result == HELPER_CALL_OK && slice_equal_text(response, HELPER_HAS_CHOICES);
     if (result == HELPER_CALL_OK) return STATUS_OK;
     if (result == HELPER_CALL_UNAVAILABLE || j->crowd > 0) return STATUS_UNREACHABLE;
     err_wrap(j->err, "cannot be parsed");
@@ -179,6 +182,14 @@ static bool needs_helper(const struct job *j, enum data_format format)
     return format != FORMAT_JSON_SCHEMA || j->purpose == SCHEMA_FOR_ENCODING;
 }
 
+static struct schema_slot *fill_slot(struct schema_decoder *d, const struct job *j,
+                                     enum data_format format)
+{
+    struct schema_slot *slot = schema_slots_fill(&d->slots, j->key, format);
+    slot->has_choices = j->has_choices;
+    return slot;
+}
+
 static enum status load_file(struct schema_decoder *d, struct job *j, struct schema_slot **out)
 {
     const struct schema_file *file = j->use->file;
@@ -188,7 +199,7 @@ static enum status load_file(struct schema_decoder *d, struct job *j, struct sch
                                 .slot = schema_slots_vacate(&d->slots),
                                 .body = { slice_of_text(file->type) } };
     if (call_helper(d, j, &call, NULL, &j->response) != HELPER_CALL_OK) return STATUS_INVALID;
-    *out = schema_slots_fill(&d->slots, j->key, file->format);
+    *out = fill_slot(d, j, file->format);
     return STATUS_OK;
 }
 
@@ -207,7 +218,7 @@ static enum status load(struct schema_decoder *d, struct job *j, struct schema_s
             schema_cache_put(registry_cache(d->registry), j->key, monotonic_ms(), &source);
         }
     }
-    if (s == STATUS_OK) *out = schema_slots_fill(&d->slots, j->key, source.format);
+    if (s == STATUS_OK) *out = fill_slot(d, j, source.format);
     free(source.bytes);
     return s;
 }
@@ -292,7 +303,13 @@ static enum status attempt(struct schema_decoder *d, struct job *j)
         .decoder = d, .batch = &d->batches[j->purpose][j->use->in->part], .job = j, .call = &call
     };
     struct helper_batching batching = { ahead.batch, add_upcoming_calls, &ahead };
-    enum helper_result result = call_helper(d, j, &call, &batching, &j->response);
+    /* An edit cannot be batched, because the look-ahead lacks the originals of later lines. */
+    bool is_edit = slot->has_choices && j->edit_head.n > 0;
+    if (is_edit) {
+        call.request = HELPER_ENCODE_EDIT;
+        call.body[0] = j->edit_head;
+    }
+    enum helper_result result = call_helper(d, j, &call, is_edit ? NULL : &batching, &j->response);
     if (result == HELPER_CALL_OK) return STATUS_OK;
     return result == HELPER_CALL_REJECTED ? STATUS_MALFORMED : STATUS_UNREACHABLE;
 }
@@ -339,17 +356,30 @@ enum status schema_decoder_decode(struct schema_decoder *d, const struct schema_
     return json_text_compact(json, out, err) ? STATUS_OK : STATUS_MALFORMED;
 }
 
+static struct slice original_payload(const struct schema_use *use, const struct encode_input *in)
+{
+    struct record record = *use->in->record;
+    struct schema_frame frame;
+    if (in->original.n == 0 || use->file != NULL) return in->original;
+    *record_part_of(&record, in->part) = in->original;
+    return schema_frame_find(&record, in->part, &frame) == SCHEMA_FRAME_FOUND ? frame.payload
+                                                                              : in->original;
+}
+
 enum status schema_decoder_encode(struct schema_decoder *d, const struct schema_use *use,
                                   const struct encode_input *in, struct schema_payload *out,
                                   struct err *err)
 {
-    struct printer type = { 0 };
+    struct printer head = { 0 };
     struct job j;
     job_init(&j, use, SCHEMA_FOR_ENCODING, err);
-    printer_reset(&type, SIZE_MAX);
-    print_field(&type, slice_of_text(in->type));
-    enum status s = run(d, &j, printer_text(&type), in->text);
-    printer_close(&type);
+    printer_reset(&head, SIZE_MAX);
+    print_field(&head, original_payload(use, in));
+    size_t original_bytes = printer_text(&head).n;
+    print_field(&head, slice_of_text(in->type));
+    if (in->original.n > 0) j.edit_head = printer_text(&head);
+    enum status s = run(d, &j, slice_after(printer_text(&head), original_bytes), in->text);
+    printer_close(&head);
     if (s != STATUS_OK) return s;
     struct reader r = reader_of(j.response);
     out->format = j.format;

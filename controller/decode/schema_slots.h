@@ -13,6 +13,7 @@
 struct schema_slot {
     uint32_t number;
     enum data_format format;
+    bool has_choices; /* see HELPER_HAS_CHOICES; its user sets it */
     /* private */
     char key[SCHEMA_KEY_SIZE];
     UT_hash_handle hh;

@@ -12,6 +12,7 @@ struct datum {
     struct printer *out;
     const char *problem;
     const char *field; /* the last one that was begun */
+    bool shows_branches;
 };
 
 static void fail(struct datum *d, const char *problem)
@@ -105,8 +106,23 @@ static void print_blocks(struct datum *d, const struct avro_type *type, int dept
     print_char(d->out, type->kind == AVRO_MAP ? '}' : ']');
 }
 
+static void print_branch(struct datum *d, const struct avro_type *type, int depth)
+{
+    const struct avro_member *member = read_member(d, type);
+    if (depth >= DECODE_DEPTH_MAX) fail(d, "it nests too deeply");
+    if (!goes_on(d)) return;
+    print_open(d->out, '[');
+    print_int(d->out, member - type->members);
+    print_value(d, member->type, depth + 1);
+    print_char(d->out, ']');
+}
+
 static void print_value(struct datum *d, const struct avro_type *type, int depth)
 {
+    if (type->kind == AVRO_UNION && d->shows_branches) {
+        print_branch(d, type, depth);
+        return;
+    }
     const struct avro_member *member;
     bool is_one_of_several = type->records_n > 1;
     while (type->kind == AVRO_UNION && (member = read_member(d, type)) != NULL) type = member->type;
@@ -159,6 +175,13 @@ bool avro_datum_to_json(const struct avro_type *type, struct slice payload, stru
     /* Confluent's serializers write these without a length. */
     print_binary(&(struct datum){ .out = out }, type, payload);
     return printer_check(out, err);
+}
+
+bool avro_datum_to_branches(const struct avro_type *type, struct slice payload, struct printer *out)
+{
+    struct datum d = { .r = reader_of(payload), .out = out, .shows_branches = true };
+    print_value(&d, type, 0);
+    return !out->is_full && reader_done(&d.r) == STATUS_OK;
 }
 
 const char *avro_datum_type_name(const struct avro_type *type, struct slice payload)

@@ -15,6 +15,9 @@ bool avro_datum_to_json(const struct avro_type *type, struct slice payload, stru
 /* The same for a payload without a schema id, in which bytes at the top have their length. */
 bool avro_datum_unframed_to_json(const struct avro_type *type, struct slice payload,
                                  struct printer *out, struct err *err);
+/* As the previous one, but a union is an array of its branch's index and its value. */
+bool avro_datum_to_branches(const struct avro_type *type, struct slice payload,
+                            struct printer *out);
 /* The full name of the datum's type, or of its branch of a union. NULL if that has none. */
 const char *avro_datum_type_name(const struct avro_type *type, struct slice payload);
 

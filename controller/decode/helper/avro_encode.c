@@ -6,6 +6,7 @@
 #include "controller/decode/helper/avro_datum.h"
 #include "controller/decode/helper/avro_logical_parse.h"
 #include "controller/decode/limits.h"
+#include "proto/wire.h"
 
 /* Nested unions and nested defaults can take exponential time, so the steps are counted. */
 enum { STEPS_MIN = 100000, STEPS_PER_BYTE = 100 };
@@ -17,7 +18,15 @@ struct encoding {
     int64_t *steps_left;
     int depth;
     bool is_default; /* the JSON comes from the schema, which has its own spelling of bytes */
+    /* The same place before an edit, as avro_datum_to_branches prints it. NULL if it is unknown. */
+    const struct json_node *original;
 };
+
+static struct encoding with_original(struct encoding e, const struct json_node *original)
+{
+    e.original = original;
+    return e;
+}
 
 static bool encode(struct encoding e, const struct avro_type *type, const struct json_node *node);
 
@@ -135,6 +144,7 @@ static bool encode_default(struct encoding e, const struct avro_member *field,
     arena_init(&a, ENCODE_TREE_BYTES_MAX);
     const struct json_node *value = json_tree_parse(slice_of_text(text), &a, NULL);
     e.is_default = true;
+    e.original = NULL;
     bool is_encoded = value != NULL && encode(e, field->type, value);
     arena_close(&a);
     free(text);
@@ -164,14 +174,17 @@ static bool check_members(const struct encoding *e, const struct avro_type *type
 static bool encode_record(const struct encoding *e, const struct avro_type *type,
                           const struct json_node *node)
 {
-    const struct json_node *next = node->first;
+    const struct json_node *next = node->first,
+                           *was = e->original != NULL ? e->original->first : NULL;
     if (!e->is_default && !check_members(e, type, node)) return false;
     for (const struct avro_member *f = type->members; f < type->members + type->members_n; f++) {
         bool is_next = next != NULL && slice_equal_text(json_tree_name(next), f->name);
         const struct json_node *value = is_next ? next : json_node_member(node, f->name);
-        if (!(value != NULL ? encode(*e, f->type, value) : encode_default(*e, f, node)))
+        if (!(value != NULL ? encode(with_original(*e, was), f->type, value)
+                            : encode_default(*e, f, node)))
             return false;
         if (value != NULL) next = value->next;
+        if (was != NULL) was = was->next;
     }
     return true;
 }
@@ -179,10 +192,15 @@ static bool encode_record(const struct encoding *e, const struct avro_type *type
 static bool encode_block(const struct encoding *e, const struct avro_type *type,
                          const struct json_node *node)
 {
+    const struct json_node *was = e->original != NULL ? e->original->first : NULL;
     if (node->children_n > 0) print_varint(e->out, node->children_n);
     for (const struct json_node *item = node->first; item != NULL; item = item->next) {
         if (type->kind == AVRO_MAP) write_sized(e->out, json_tree_name(item));
-        if (!encode(*e, type->items, item)) return false;
+        if (type->kind == AVRO_MAP && e->original != NULL &&
+            (was == NULL || !slice_equal(json_tree_name(was), json_tree_name(item))))
+            was = json_tree_member(e->original, json_tree_name(item));
+        if (!encode(with_original(*e, was), type->items, item)) return false;
+        if (was != NULL) was = was->next;
     }
     print_varint(e->out, 0);
     return true;
@@ -212,7 +230,8 @@ static const char *wanted_instead(const struct avro_type *type, enum json_node_k
 /* ---- unions ----
  *
  * The JSON of a union is its value alone, which may fit several branches. Each of them is tried,
- * and the first with the highest rank is taken. */
+ * and the first with the highest rank is taken. In an edited record, a value keeps its original
+ * branch if that shows it as it was given. */
 
 enum rank {
     RANK_REJECTED,
@@ -284,6 +303,20 @@ static enum rank rank_of(const struct choice *c, const struct trial *t)
     return t->branch->kind == AVRO_FLOAT ? RANK_EXACT_FLOAT : RANK_EXACT;
 }
 
+/* Returns members_n if it is unknown. */
+static size_t original_branch(const struct encoding *e, const struct avro_type *type)
+{
+    uint64_t index;
+    bool is_known = e->original != NULL && json_node_unsigned(e->original->first, 4, &index, NULL);
+    return is_known ? index : type->members_n;
+}
+
+static struct encoding in_branch(const struct encoding *e, const struct avro_type *type,
+                                 size_t index)
+{
+    return with_original(*e, index == original_branch(e, type) ? e->original->first->next : NULL);
+}
+
 /* `value` is the union's node, or the one that it wraps. */
 static void try_branch(struct encoding e, struct choice *c, size_t index,
                        const struct json_node *value)
@@ -292,7 +325,7 @@ static void try_branch(struct encoding e, struct choice *c, size_t index,
     printer_reset(&t.bytes, DECODE_TEXT_BYTES_MAX);
     print_varint(&t.bytes, (int64_t)index);
     e.out = &t.bytes;
-    if (encode(e, t.branch, value) && !t.bytes.is_full) {
+    if (encode(in_branch(&e, c->type, index), t.branch, value) && !t.bytes.is_full) {
         /* A default belongs to the first branch that it fits. */
         t.rank = e.is_default ? RANK_EXACT : value != c->node ? RANK_WRAPPED : rank_of(c, &t);
     }
@@ -312,6 +345,12 @@ static bool choose_branch(const struct encoding *e, struct choice *c)
 {
     const struct avro_member *branches = c->type->members;
     bool has_own_error = false;
+    size_t original = original_branch(e, c->type);
+    if (original < c->type->members_n && is_candidate(branches[original].type, c->node)) {
+        try_branch(*e, c, original, c->node);
+        if (c->best.rank >= RANK_EXACT_FLOAT) return true;
+        c->best.rank = RANK_REJECTED;
+    }
     for (size_t i = 0; i < c->type->members_n && c->best.rank < RANK_EXACT; i++)
         if (is_candidate(branches[i].type, c->node)) try_branch(*e, c, i, c->node);
     for (size_t i = 0; i < c->type->members_n && c->best.rank <= RANK_WRAPPED; i++) {
@@ -344,7 +383,7 @@ static bool encode_union(const struct encoding *e, const struct avro_type *type,
     }
     if (candidates_n == 1 && !may_be_wrapped) {
         print_varint(e->out, (int64_t)index);
-        return encode(*e, type->members[index].type, node);
+        return encode(in_branch(e, type, index), type->members[index].type, node);
     }
     struct choice c = { .type = type, .node = node };
     bool is_chosen = choose_branch(e, &c);
@@ -381,26 +420,39 @@ static bool encode(struct encoding e, const struct avro_type *type, const struct
     return true;
 }
 
-bool avro_encode(const struct avro_type *type, const struct json_node *value, struct printer *out,
-                 struct err *err)
+bool avro_encode(const struct avro_type *type, const struct json_node *value, struct slice original,
+                 struct printer *out, struct err *err)
 {
     int64_t steps_left = STEPS_MIN + (int64_t)value->source_bytes * STEPS_PER_BYTE;
     struct encoding e = { .out = out, .err = err, .steps_left = &steps_left };
+    struct printer branches = { 0 };
+    struct arena a;
+    arena_init(&a, ENCODE_TREE_BYTES_MAX);
+    printer_reset(&branches, DECODE_TEXT_BYTES_MAX);
+    if (original.n > 0 && avro_datum_to_branches(type, original, &branches))
+        e.original = json_tree_parse(printer_text(&branches), &a, NULL);
+    printer_close(&branches);
     bool is_encoded = encode(e, type, value);
+    arena_close(&a);
     if (steps_left >= 0) return is_encoded;
     err_set(err, "its unions and defaults take too many steps; name each record in \"@type\"");
     return false;
 }
 
 bool avro_encode_framed(const struct avro_type *type, struct slice name,
-                        const struct json_node *value, struct printer *out, struct err *err)
+                        const struct json_node *value, struct slice original, struct printer *out,
+                        struct err *err)
 {
     if (type->kind == AVRO_BYTES) return avro_logical_parse_bytes(type, value, out, err);
-    if (type->kind != AVRO_UNION || name.n == 0) return avro_encode(type, value, out, err);
+    if (type->kind != AVRO_UNION || name.n == 0)
+        return avro_encode(type, value, original, out, err);
     for (size_t i = 0; i < type->members_n; i++) {
         if (!is_named(type->members[i].type, name)) continue;
         print_varint(out, (int64_t)i);
-        return avro_encode(type->members[i].type, value, out, err);
+        struct reader r = reader_of(original);
+        bool is_same_branch = read_varlong(&r) == (int64_t)i;
+        return avro_encode(type->members[i].type, value,
+                           is_same_branch ? read_rest(&r) : SLICE_NULL, out, err);
     }
     err_set(err, "its union has no branch %.*s", (int)name.n, (const char *)name.at);
     return false;

@@ -14,6 +14,7 @@ struct avro_schema {
     json_t *indexes; /* from a full name to its index in `named` */
     ARRAY_OF(const struct avro_type *) named;
     json_t *documents; /* the types point into them */
+    bool has_choices;
 };
 
 struct scope {
@@ -181,9 +182,18 @@ static bool parse_members(const struct scope *s, const json_t *list, struct avro
     if (!is_allocated(s, type->members)) return false;
     for (size_t i = 0; i < type->members_n; i++)
         if (!parse_member(s, type->kind, json_array_get(list, i), &type->members[i])) return false;
-    for (size_t i = 0; type->kind == AVRO_UNION && i < type->members_n; i++)
+    size_t values_n = 0;
+    for (size_t i = 0; type->kind == AVRO_UNION && i < type->members_n; i++) {
         type->records_n += type->members[i].type->kind == AVRO_RECORD;
+        values_n += type->members[i].type->kind != AVRO_NULL;
+    }
+    s->schema->has_choices |= values_n > 1;
     return true;
+}
+
+bool avro_schema_has_choices(const struct avro_schema *s)
+{
+    return s->has_choices;
 }
 
 /* The specification says to ignore a logical type that is unknown or invalid. */

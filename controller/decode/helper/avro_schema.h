@@ -76,6 +76,8 @@ void avro_schema_free(struct avro_schema *s);
 /* Parses one document, which may use the named types of those that were added before it. Returns
  * its type, which lives as long as `s`, or NULL if `err` says what is wrong. */
 const struct avro_type *avro_schema_add(struct avro_schema *s, struct slice text, struct err *err);
+/* Whether a union has several branches besides null. */
+bool avro_schema_has_choices(const struct avro_schema *s);
 const json_t *avro_schema_last_document(const struct avro_schema *s);
 
 /* "int", "record", "union" and so on. */

@@ -139,7 +139,7 @@ static bool print_indexes(struct protobuf_shim *shim, struct slice type, struct 
 }
 
 static bool encode_value(struct loaded_schema *s, struct slice type, const struct json_node *value,
-                         struct printer *out, struct err *err)
+                         struct slice original, struct printer *out, struct err *err)
 {
     struct slice payload = json_tree_source(value);
     if (s->protobuf == NULL || s->is_unframed)
@@ -147,16 +147,16 @@ static bool encode_value(struct loaded_schema *s, struct slice type, const struc
     else if (!print_indexes(s->protobuf, type, out, err))
         return false;
     if (s->avro != NULL)
-        return s->is_unframed ? avro_encode(s->avro_root, value, out, err)
-                              : avro_encode_framed(s->avro_root, type, value, out, err);
+        return s->is_unframed ? avro_encode(s->avro_root, value, original, out, err)
+                              : avro_encode_framed(s->avro_root, type, value, original, out, err);
     if (s->json != NULL && !json_validator_check(s->json, value, err)) return false;
     if (s->protobuf != NULL) payload.at = protobuf_encode(s->protobuf, value, &payload.n, err);
     if (!slice_is_null(payload)) print_raw(out, payload);
     return !slice_is_null(payload);
 }
 
-bool loaded_schema_encode(struct loaded_schema *s, struct slice type_and_json, struct printer *out,
-                          struct err *err)
+static bool encode_request(struct loaded_schema *s, struct slice type_and_json,
+                           struct slice original, struct printer *out, struct err *err)
 {
     struct reader r = reader_of(type_and_json);
     struct slice type = read_bytes(&r, WIRE_CLASSIC);
@@ -164,11 +164,30 @@ bool loaded_schema_encode(struct loaded_schema *s, struct slice type_and_json, s
     ASSERT(reader_ok(&r) && (s->avro != NULL || s->protobuf != NULL || s->json != NULL));
     arena_init(&a, ENCODE_TREE_BYTES_MAX);
     const struct json_node *value = json_tree_parse(read_rest(&r), &a, err);
-    bool is_encoded =
-        value != NULL && json_tree_check(value, err) && encode_value(s, type, value, out, err);
+    bool is_encoded = value != NULL && json_tree_check(value, err) &&
+                      encode_value(s, type, value, original, out, err);
     arena_close(&a);
     if (out->is_full) err_set(err, "it would be larger than %d MiB", DECODE_TEXT_BYTES_MAX >> 20);
     return is_encoded && !out->is_full;
+}
+
+bool loaded_schema_encode(struct loaded_schema *s, struct slice type_and_json, struct printer *out,
+                          struct err *err)
+{
+    return encode_request(s, type_and_json, SLICE_NULL, out, err);
+}
+
+bool loaded_schema_encode_edit(struct loaded_schema *s, struct slice request, struct printer *out,
+                               struct err *err)
+{
+    struct reader r = reader_of(request);
+    struct slice original = read_bytes(&r, WIRE_CLASSIC);
+    return encode_request(s, read_rest(&r), original, out, err);
+}
+
+bool loaded_schema_has_choices(const struct loaded_schema *s)
+{
+    return s->avro != NULL && avro_schema_has_choices(s->avro);
 }
 
 void loaded_schema_close(struct loaded_schema *s)

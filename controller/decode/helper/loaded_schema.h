@@ -23,6 +23,9 @@ bool loaded_schema_decode(struct loaded_schema *s, struct slice payload, struct 
                           struct err *err);
 bool loaded_schema_encode(struct loaded_schema *s, struct slice type_and_json, struct printer *out,
                           struct err *err);
+bool loaded_schema_encode_edit(struct loaded_schema *s, struct slice request, struct printer *out,
+                               struct err *err);
+bool loaded_schema_has_choices(const struct loaded_schema *s);
 bool loaded_schema_select_unframed(struct loaded_schema *s, struct slice type, struct err *err);
 void loaded_schema_close(struct loaded_schema *s);
 

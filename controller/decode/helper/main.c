@@ -144,15 +144,24 @@ static bool decode(struct helper *h, struct loaded_schema *schema, struct slice 
     return true;
 }
 
+static bool load_schema(struct helper *h, enum helper_request request, struct loaded_schema *schema,
+                        struct slice files, struct err *err)
+{
+    if (!loaded_schema_parse(schema, request, files, err)) return false;
+    if (loaded_schema_has_choices(schema)) print_raw(&h->text, slice_of_text(HELPER_HAS_CHOICES));
+    return true;
+}
+
 static bool handle(struct helper *h, enum helper_request request, struct loaded_schema *schema,
                    struct slice body, struct err *err)
 {
     switch (request) {
     case HELPER_LOAD_AVRO:
     case HELPER_LOAD_JSON:
-    case HELPER_LOAD_PROTOBUF: return loaded_schema_parse(schema, request, body, err);
+    case HELPER_LOAD_PROTOBUF: return load_schema(h, request, schema, body, err);
     case HELPER_DECODE: return decode(h, schema, body, err);
     case HELPER_ENCODE: return loaded_schema_encode(schema, body, &h->text, err);
+    case HELPER_ENCODE_EDIT: return loaded_schema_encode_edit(schema, body, &h->text, err);
     case HELPER_SELECT_UNFRAMED: return loaded_schema_select_unframed(schema, body, err);
     case HELPER_DESCRIBE:
     case HELPER_COMPARE: return registry_request_serve(request, body, &h->text, err);

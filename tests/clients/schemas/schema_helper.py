@@ -27,7 +27,7 @@ def checker(language: int) -> Iterator[Callable[[str, str], str]]:
         return response[1:].decode()
 
     ours, theirs = socket.socketpair()
-    command = [build_bin() / "flotilla-schema-helper", "--protocol=3"]
+    command = [build_bin() / "flotilla-schema-helper", "--protocol=4"]
     with subprocess.Popen(command, stdin=theirs), ours, ours.makefile("rb") as responses:
         theirs.close()
         yield problems

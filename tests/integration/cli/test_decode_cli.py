@@ -346,7 +346,7 @@ def test_the_helper_confines_itself_and_ends_with_its_input():
                          r"Max address space +\d+ ", Path(f"/proc/{helper.pid}/limits").read_text(), re.S)
 
     ours, theirs = socket.socketpair()
-    with theirs, subprocess.Popen([build_bin() / HELPER, "--protocol=3"], stdin=theirs) as helper, ours:
+    with theirs, subprocess.Popen([build_bin() / HELPER, "--protocol=4"], stdin=theirs) as helper, ours:
         eventually("the helper has set its limits", is_confined, seconds=120)
         assert Path(f"/proc/{helper.pid}/oom_score_adj").read_text() == "1000\n"
     assert helper.returncode == 0

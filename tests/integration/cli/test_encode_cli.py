@@ -82,6 +82,22 @@ def test_unedited_lines_keep_their_bytes_and_an_edit_needs_encode(registry: Any,
     assert copy.raw()[len(rows) + 1:] == topic.raw()[1:]
 
 
+def test_an_edit_keeps_the_union_branches_of_the_other_fields(registry: Any, topic: Topic) -> None:
+    number = ["null", "long", "double"]
+    types = {"amount": number, "blob": ["bytes", "string"], "list": {"type": "array", "items": number},
+             "table": ["null", {"type": "map", "values": number}], "note": number}
+    registry.add("unions", ORDER | {"fields": [{"name": k, "type": v} for k, v in types.items()]})
+    value = {"amount": {"double": 5}, "blob": {"string": "0x00ff"}, "list": [1, {"double": 2}],
+             "table": {"a": {"double": 3}, "b": 4}, "note": {"double": 1.5}}
+    edited = value | {"table": {"b": 4, "new": 6, "a": {"double": 3}}, "note": None}
+    topic.produce(f"{json.dumps(value)}\n{json.dumps(edited)}\n", "--registry", registry.url, "--value-schema=unions")
+    row = topic.rows("--registry", registry.url)[0]
+    assert (row["value_decoded"]["amount"], row["value_decoded"]["blob"]) == (5, "0x00ff")
+    row["value_decoded"] |= {"table": {"b": 4, "new": 6, "a": 3}, "note": None}
+    topic.produce([row], "--registry", registry.url, "--encode")
+    assert topic.raw()[2] == topic.raw()[1]
+
+
 def test_the_schema_is_the_latest_of_the_subject_unless_an_option_chooses(registry: Any, topic: Topic) -> None:
     old, new = (registry.add(f"{topic.name}-value", ORDER | {"doc": doc}) for doc in "ab")
     other = registry.add("a/b:c", ORDER)

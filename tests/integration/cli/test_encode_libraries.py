@@ -54,7 +54,7 @@ class Helper:
 @pytest.fixture
 def helper() -> Iterator[Helper]:
     ours, theirs = socket.socketpair()
-    with subprocess.Popen([build_bin() / "flotilla-schema-helper", "--protocol=3"], stdin=theirs), ours:
+    with subprocess.Popen([build_bin() / "flotilla-schema-helper", "--protocol=4"], stdin=theirs), ours:
         theirs.close()
         yield Helper(ours)
 

@@ -1,13 +1,15 @@
 """The console with the built-in schema registry: changing schemas, and writing records with them."""
 
+import base64
 import json
+import struct
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 import pytest
 from cluster import TestCluster, eventually
-from servers.schema_registry import SchemaRegistry, configure_controller
+from servers.schema_registry import SchemaRegistry, configure_controller, framed
 from servers.secure_cluster import SecureCluster
 from web.accessibility import presentation_faults
 from web.browser import DESKTOP, Browser
@@ -223,3 +225,8 @@ def test_an_outside_registry_encodes_only_with_permitted_schemas_and_is_never_ch
             assert registry.requests == []
             writer.call("record/produce", **record)
             assert cluster.flotilla("consume", "orders", "--registry", registry.url) == '{"id":1}\n'
+
+            double = framed(registry.add("orders-value", ["long", "double"]), b"\2" + struct.pack("<d", 5))
+            edit = {"value": "5", "value_original_base64": base64.b64encode(double).decode()}
+            writer.call("record/produce", **record | edit)
+            assert cluster.ask("consume", "orders", "--from", 1)["value"].encode() == double

@@ -155,6 +155,8 @@ static bool encode_as(const struct job *j, enum data_format format, struct schem
                                .schema = schema->id,
                                .type = j->options->type != NULL ? j->options->type
                                                                 : j->given->message };
+    if (j->given->decoded != NULL && j->given->has_bytes)
+        in.original = *record_part_of(j->record, j->part);
     /* consume prints a null as nothing. A tombstone deletes data, so it has to be explicit. */
     if (in.text.n == 0 && format != FORMAT_TEXT && format != FORMAT_HEX) {
         *record_part_of(j->record, j->part) = SLICE_NULL;

@@ -125,7 +125,11 @@ function editor({ name, label, nullLabel, control, original, shown, isNullIfEmpt
         return { [`${name}_base64`]: btoa(bytesOf(original, name) ?? "") };
       }
       if (isNullIfEmpty && control.value === "") return {};
-      return { [name]: control.value, [`${name}_format`]: format.value, ...(format.value === SCHEMA && schema.parameters()) };
+      const typed = { [name]: control.value, [`${name}_format`]: format.value };
+      if (format.value !== SCHEMA) return typed;
+      // With the original bytes, the fields that the user left alone keep their branches of Avro's unions.
+      const fits = original && original.size_bytes + new Blob([JSON.stringify(typed)]).size <= COPIED_BYTES_MAX;
+      return { ...typed, ...schema.parameters(), ...fits && { [`${name}_original_base64`]: btoa(bytesOf(original, name) ?? "") } };
     },
   };
 }
