@@ -214,13 +214,14 @@ static bool timestamp_of(const struct json_node *timestamp, struct record *recor
     return false;
 }
 
-static void partition_of(const struct record_input *in, const struct json_node *object,
-                         int32_t *partition)
+static void origin_of(const struct record_input *in, const struct json_node *object,
+                      struct input_line *line)
 {
     int64_t n;
-    if (slice_equal_text(json_tree_string(json_node_member(object, "topic")), in->topic) &&
-        integer_of(json_node_member(object, "partition"), 4, &n) && n >= 0)
-        *partition = (int32_t)n;
+    if (!slice_equal_text(json_tree_string(json_node_member(object, "topic")), in->topic)) return;
+    if (integer_of(json_node_member(object, "partition"), 4, &n) && n >= 0)
+        line->partition = (int32_t)n;
+    if (integer_of(json_node_member(object, "offset"), 8, &n)) line->offset = n;
 }
 
 static bool parse_json(const struct record_input *in, struct slice line, struct arena *a,
@@ -233,7 +234,7 @@ static bool parse_json(const struct record_input *in, struct slice line, struct 
                     part_of(object, RECORD_VALUE, a, out, err) &&
                     timestamp_of(json_node_member(object, "timestamp_ms"), &out->record, err) &&
                     headers_of(in, json_node_member(object, "headers"), a, &out->record, err);
-    if (is_valid) partition_of(in, object, &out->partition);
+    if (is_valid) origin_of(in, object, out);
     return is_valid;
 }
 

@@ -30,6 +30,7 @@ struct input_part {
 struct input_line {
     struct record record;
     int32_t partition;
+    int64_t offset; /* in that partition, of the record that a JSON line was exported from */
     struct input_part parts[2]; /* by enum record_part */
 };
 
@@ -38,7 +39,7 @@ int record_input_init(struct record_input *in, struct cli *cli);
 /* Adds a header to every record, for an option that stands for one. The bytes are borrowed. */
 void record_input_add_header(struct record_input *in, struct cli *cli, struct record_header header);
 
-/* The result points into the line and into `a`. Its timestamp and partition keep their values
+/* The result points into the line and into `a`. Its timestamp, partition and offset keep their values
  * unless the line has them. A JSON line has a partition only if it names the same topic.
  * NOT_FOUND: the line holds no record. INVALID: err says why. */
 enum status record_input_parse(const struct record_input *in, struct slice line, struct arena *a,

@@ -413,7 +413,7 @@ TEST(json_line_that_changes_its_partition_causes_one_warning)
     const char *own = LINE_FROM("orders", 0) LINE_FROM("orders", 1) LINE_FROM("orders", 7);
     assert_int_equal(run(s, "produce orders --input json", own), CLI_DONE);
     assert_says(s->fake.out, "offsets 0-2");
-    assert_says(s->fake.err, "consume and produce with --partition");
+    assert_says(s->fake.err, "use --keep-partitions");
     assert_null(strstr(s->fake.err, "line 3"));
     assert_int_equal(run(s, "produce orders --input json -p 1", own), CLI_DONE);
     assert_string_equal(s->fake.err, "");
