@@ -198,9 +198,9 @@ def test_aborted_records_are_hidden_or_marked_and_open_transactions_hide_nothing
         assert found(filter=conditions, newest=True)[::-1] == everything[:1] + everything[2:]
     assert found(aborted=True, **{"from": "1", "until": "2"}) == [everything[1]]
     assert console.call("record/read", topic="ledger", filter={"grep": "aborted"})["hides_aborted"]
-    done = cluster.run("consume", "ledger", "--grep", "x")
-    assert done.stdout == "x plain\nx committed\n"
-    assert "ledger-0 was searched only up to an open transaction at offset 5" in done.stderr
+    done = cluster.run("consume", "ledger", "--grep", "x", "--timeout", "3s")
+    assert (done.returncode, done.stdout) == (3, "x plain\nx committed\n")
+    assert "ledger-0 has further records behind an open transaction at offset 5" in done.stderr
     for words in (["--until", "1"], ["--count", "1"], ["--isolation", "uncommitted"]):
         assert cluster.run("consume", "ledger", "--grep", "x", *words).stderr == ""
 
