@@ -43,8 +43,8 @@ def retention(cluster, topic):
 
 
 @pytest.mark.parametrize("line", [
-    "topic config orders --set retention.ms=7", "topic config orders --set retention.bytes=1",
-    "cluster config set log.retention.ms 7", "topic delete orders", "topic trim orders --to end",
+    "topic config orders --set retention.ms=7ms", "topic config orders --set retention.bytes=1",
+    "cluster config set log.retention.ms 7ms", "topic delete orders", "topic trim orders --to end",
 ])
 def test_whatever_deletes_records_names_the_unread_ones_and_asks(cluster, line):
     before = cluster.ask("topic", "config", "orders")
@@ -72,10 +72,10 @@ def test_preview_follows_the_effective_settings(cluster, change, deletes):
 def test_harmless_confirmed_and_scripted_changes_are_made(cluster):
     fill(cluster, "scratch")
     line = "topic config scratch --set retention.ms="
-    for value, answer, stored in (("1h", "no", "3600000"), ("9", "yes", "9"), ("8 --yes", "no", "8")):
+    for value, answer, stored in (("1h", "no", "3600000"), ("9ms", "yes", "9"), ("8ms --yes", "no", "8")):
         assert on_terminal(cluster, line + value, answer)[0] == 0
         assert retention(cluster, "scratch") == stored
-    assert "means 7 milliseconds" in cluster.run(*(line + "7").split()).stderr
+    cluster.flotilla(*(line + "7ms").split())
     assert retention(cluster, "scratch") == "7"
 
 

@@ -406,7 +406,7 @@ TEST(what_has_members_is_left_alone)
 {
     struct story *s = *state;
     s->code = KAFKA_UNKNOWN_MEMBER_ID;
-    assert_int_equal(run(s, "group reset billing orders"), CLI_FAILED);
+    assert_int_equal(run(s, "group reset billing orders --to beginning"), CLI_FAILED);
     assert_says(s->fake.err, "cannot change offsets while the group has members");
     s->code = KAFKA_NON_EMPTY_GROUP;
     assert_int_equal(run(s, "group delete billing"), CLI_FAILED);
