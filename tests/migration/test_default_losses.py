@@ -193,7 +193,7 @@ def committed(cluster, group, topic):
 
 
 def test_a_group_pauses_for_eight_days(cluster):
-    """The group `control` has lost its records, so both systems expire its offset. That shows that the check has run."""
+    """The group `control` has lost its records, so both systems expire its offset once their check has run."""
     for group, topic in (("billing", "orders"), ("control", "clicks")):
         create(cluster, topic, replication_factor=3, config={"retention.ms": str(30 * DAY_MS)})
         with consumer_of(cluster, group) as consumer:

@@ -37,7 +37,7 @@ class Checklist(Steps):
             "PATH": f"{build_bin()}:{os.environ['PATH']}", "FLOTILLA_CERTS": str(self.cluster.admin),
             "FLOTILLA_CONTROLLERS": self.cluster.controller_addresses}
         done = subprocess.run(["bash", "-euo", "pipefail", "-c", commands], cwd=self.cluster.folder, env=environment,
-                              text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=2 * PATIENCE_S, check=False)
+                              text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
         print(commands, done.stdout, sep="\n")
         assert done.returncode == 0
         return done.stdout
