@@ -52,7 +52,10 @@ def test_a_shorter_default_is_blocked_while_a_topic_is_hidden(secure, users, fil
     done = secure.run(command, file("cluster: {config: {log.retention.ms: 1d}}"), *users[user])
     assert done.returncode == FAILED and "in 2 topics that you may not describe" in done.stdout
     assert "accept: [log.retention.ms default to 1d]" in done.stdout
-    secure.flotilla("diff", file("cluster: {config: {log.retention.ms: 30d}}"), *users[user])
+    # A hidden topic may have inherited a longer one from the source of a mirror.
+    assert secure.run("diff", file("cluster: {config: {log.retention.ms: 30d}}"), *users[user]).returncode == FAILED
+    secure.flotilla("diff", file("cluster: {config: {log.retention.ms: 30d}}"))
+    secure.flotilla("diff", file("cluster: {config: {log.retention.ms: -1}}"), *users[user])
 
 
 @pytest.mark.parametrize("user", ["ci", "team"])
@@ -61,7 +64,7 @@ def test_cluster_config_does_not_call_hidden_topics_safe(secure, users, user):
         change = ("cluster", "config", "--set", f"log.retention.ms={retention}", "--dry-run")
         return secure.ask(*change, *users[user])["may_delete_records"]
 
-    assert may_delete("1d") and not may_delete("30d")
+    assert may_delete("1d") and may_delete("30d") and not may_delete("-1")
 
 
 @pytest.mark.parametrize(("user", "command"), [("ci", "apply"), ("reviewer", "diff")])
@@ -127,6 +130,40 @@ def test_only_a_shorter_period_of_a_queue_needs_accept(shared_cluster, file):
     done = shared_cluster.run("diff", file("queues: {young-jobs: {retention: 1d}}"))
     assert done.returncode == FAILED and "accept: [retention 2d to 1d]" in done.stdout
     shared_cluster.flotilla("apply", file("queues: {young-jobs: {retention: 3d}}"))
+
+
+@pytest.mark.parametrize(("name", "before", "after", "entry"), [
+    ("rejects", "dead-letters: dlq.rejects", "", "errors.deadletterqueue.topic.name dlq.rejects to default"),
+    ("retries", "", "config: {share.delivery.count.limit: 2}", "share.delivery.count.limit default to 2"),
+    ("heir-1", "config: {share.delivery.count.limit: -1}", "", "share.delivery.count.limit -1 to default"),
+])
+def test_a_running_share_group_loses_no_records_without_accept(shared_cluster, file, name, before, after, entry):
+    def groups(keys):
+        return file(f"topics: {{{name}.in: {{}}}}\n"
+                    f"groups: {{{name}: {{{keys}}}, heir-*: {{config: {{share.delivery.count.limit: 1}}}}}}")
+
+    shared_cluster.flotilla("apply", groups(before), "--wait")
+    shared_cluster.flotilla("diff", groups(after), "--prune")  # The group has not started.
+    shared_cluster.flotilla("produce", f"{name}.in", stdin="job\n")
+    shared_cluster.flotilla("consume", f"{name}.in", "--share", name, "--count", 1)
+    done = shared_cluster.run("apply", groups(after), "--prune")
+    assert done.returncode == FAILED and "the group can lose" in done.stdout and entry in done.stdout
+    entries = done.stdout.partition("add to the group: ")[2].splitlines()[0]
+    shared_cluster.flotilla("apply", groups(f"{entries}, {after}"), "--prune")
+    shared_cluster.flotilla("apply", groups(before), "--prune")
+
+
+def test_the_printed_entry_accepts_a_narrower_filter(shared_cluster, file):
+    def queue(keys):
+        return file(f"topics: {{trips: {{}}}}\nqueues:\n  trip-feed:\n    subscriptions:\n      trips: {{{keys}}}")
+
+    narrow = """filter: '{"way": ["Land''s End to Dover"]}'"""
+    shared_cluster.flotilla("apply", queue(""))
+    done = shared_cluster.run("apply", queue(narrow))
+    assert done.returncode == FAILED and "nothing was changed" in done.stderr
+    entries = done.stdout.partition("add to the subscription: ")[2].splitlines()[0]
+    shared_cluster.flotilla("apply", queue(f"{entries}, {narrow}"))
+    shared_cluster.flotilla("apply", queue(""), "--prune")
 
 
 def test_a_new_cluster_takes_shorter_defaults_together_with_its_topics(start_cluster, file):

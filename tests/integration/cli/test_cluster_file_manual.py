@@ -27,11 +27,16 @@ def test_a_repository_with_two_environments_is_checked_and_applied(start_cluster
     *files, workflow = code_blocks("docs/operations/cluster-files.md", "yaml")
     for text in files:
         (tmp_path / text.split()[1]).write_text(text)
-    steps = [step for step in yaml.safe_load(workflow)["jobs"]["cluster"]["steps"] if "run" in step]
+    (job,) = [step["run"] for step in yaml.safe_load(workflow)["jobs"]["cluster"]["steps"] if "run" in step]
+    (tmp_path / "cluster.sh").write_text(*code_blocks("docs/operations/cluster-files.md", "bash"))
+    git = "git -c user.name=test -c user.email=test@example.com"
+    assert shell("git init -q --bare .origin && git init -q", tmp_path).returncode == 0
 
     def run_job(event, name):
-        script = "\n".join(step["run"] for step in steps if f"'{event}'" in step.get("if", f"'{event}'"))
-        return shell(script, tmp_path, NAME=name,
+        """Commits the files, and runs the job in a fresh clone."""
+        return shell(f"git add *.yaml cluster.sh; {git} commit -q --allow-empty -m change; git push -q .origin HEAD\n"
+                     f"rm -rf .job; git clone -q .origin .job; cd .job\n{job}",
+                     tmp_path, NAME=name, GITHUB_EVENT_NAME=event,
                      CLIENT=f"bootstrap.servers={clusters[name]['broker1'].address('kafka')}")
 
     (by_hand,) = code_blocks("docs/operations/cluster-files.md", "sh")
@@ -60,6 +65,19 @@ def test_a_repository_with_two_environments_is_checked_and_applied(start_cluster
     assert done.returncode == 0, done.stdout
     assert "tester" not in staging.flotilla("acl", "list")
     assert "retention.ms: 1s" in staging.flotilla("export", "shop.orders")
+
+    # Access outside `owns` is revoked, also if its own job has failed after granting it.
+    (tmp_path / "staging.yaml").write_text(
+        "users: {carl: {password-env: SHOP_PASSWORD}}\ntopics: {shop.orders: {partitions: 1}}\n"
+        "acls: [{principal: carl, operation: all, cluster: true, topic: [shop.orders, other]}]")
+    assert run_job("push", "staging").returncode == 1
+    assert len(staging.ask("acl", "list", "carl")) == 3
+    (tmp_path / "staging.yaml").write_text("{}")
+    assert "- user delete carl" in run_job("pull_request", "staging").stdout
+    done = run_job("push", "staging")
+    assert done.returncode == 0, done.stdout
+    assert "carl" not in staging.flotilla("export")
+    assert shell("git -C .origin tag", tmp_path).stdout.count("applied/staging/") == 1
 
 
 def test_the_example_of_the_reference_is_applied_and_its_mistake_reported(tmp_path):

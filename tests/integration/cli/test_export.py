@@ -167,7 +167,7 @@ def test_what_the_caller_may_not_read_is_never_taken_for_absent(tmp_path):
     assert done.returncode == FAILED and "the file is incomplete" in done.stderr
     assert list(yaml.safe_load(done.stdout)["topics"]) == ["open"]
     assert "# left out of topics: listed: " in done.stdout and "# left out of quotas: all: " in done.stdout
-    assert "hidden" not in done.stdout
+    assert "# left out of topics: hidden: " in done.stdout
     assert plan["steps"] == [] and len(plan["unknowns"]) == 3
 
 

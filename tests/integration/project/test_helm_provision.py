@@ -151,6 +151,31 @@ def test_a_dropped_subscription_fails_each_release_until_it_is_accepted(releases
     assert "groups" not in exported and "77777" not in str(exported)
 
 
+def test_a_dropped_password_or_feed_fails_each_release_while_it_is_in_force(releases):
+    def files(text):
+        return {"clusterFiles": [{"name": "a.yaml", "text": text}]}
+
+    releases.install(users=[user("vendor")], **files("topics: {ledger: {}}\nqueues: {feed: {subscriptions: {ledger: {}}}}"))
+    done = releases.attempt(**files("users: {vendor: {}}"))
+    assert done.returncode == 1 and "dropped the password of user vendor" in done.stderr
+    assert "dropped queue feed, whose subscription to ledger goes on" in done.stderr
+    releases.install(**files("queues: {feed: {accept: [subscription ledger to none]}}"))
+    assert "vendor" not in releases.flotilla("user", "list")
+    assert "ledger" not in releases.flotilla("queue", "subscriptions")
+
+
+def test_a_release_that_changed_nothing_does_not_adopt_what_an_operator_has_made(releases):
+    releases.flotilla("user", "create", "auditor", stdin="made by hand\n")
+    releases.flotilla("acl", "add", "intern", "--deny", "--operation", "read", "--topic", "ledger")
+    releases.install(acls=[reader("*")])
+    text = ("users: {auditor: {password-file: /no/such/file}}\n"
+            "acls: [{principal: intern, deny: true, operation: read, topic: ledger}]")
+    done = releases.attempt(acls=[reader("*")], clusterFiles=[{"name": "a.yaml", "text": text}])
+    assert done.returncode == 1 and "nothing was changed" in done.stderr
+    releases.install(acls=[reader("*")])
+    assert "auditor" in releases.flotilla("user", "list") and releases.principals() == {"intern"}
+
+
 def test_a_release_revokes_and_denies_while_a_topic_is_being_migrated(releases, start_cluster):
     source = start_cluster(controllers=1, brokers=1)
     source.flotilla("topic", "create", "legacy.log", "--wait")

@@ -71,10 +71,24 @@ static void draw_topics(struct drawing *d)
 {
     text_put(&d->text, "topics:\n");
     if (draws(d, 50)) { /* It precedes its target in the file. */
-        text_put(&d->text, "  shop.later: {deliver-to: shop.t0}\n");
+        text_put(&d->text, "  shop.later: {deliver-to: shop.t0, ");
+        if (draws(d, 50))
+            add_key(d, "topic shop.later",
+                    &(struct drawn_key){ "config: {flotilla.check.max: 3}",
+                                         "flotilla.check.max=3" });
+        text_put(&d->text, "}\n");
         declared_state_add(d->file.expected, "topic shop.later flotilla.deliver.to=shop.t0");
     }
     declared_state_add(d->file.names, "topic shop.later"); /* it grows with its target */
+    declared_state_add(d->file.names, "topic shop.table");
+    text_put(&d->text, "  shop.table: {config: {");
+    add_key(d, "topic shop.table",
+            &(struct drawn_key){ "cleanup.policy: compact", "cleanup.policy=compact" });
+    if (draws(d, 50))
+        add_key(d, "topic shop.table",
+                &(struct drawn_key){ "min.compaction.lag.ms: 1d",
+                                     "min.compaction.lag.ms=86400000" });
+    text_put(&d->text, "}}\n");
     for (int i = 0; i < DRAWN_TOPICS; i++)
         if (i == 0 || draws(d, 75)) draw_topic(d, i);
 }
@@ -113,10 +127,13 @@ static void draw_queue(struct drawing *d, const char *name, const char *dead_let
     text_add(&d->text, "  %s: {", name);
     if (draws(d, 75)) add_key(d, topic, DRAW(d, of_topic));
     if (draws(d, 50)) add_key(d, group, DRAW(d, of_group));
-    if (slice_has_suffix(slice_of_text(name), ".fifo"))
+    if (slice_has_suffix(slice_of_text(name), ".fifo")) {
         add_key(d, topic, DRAW(d, of_fifo));
-    else if (draws(d, 40))
-        text_add(&d->text, "subscriptions: {shop.t0: %s}, ", *DRAW(d, subscriptions));
+    } else if (draws(d, 60)) {
+        const char *subscription = *DRAW(d, subscriptions);
+        text_add(&d->text, "subscriptions: {shop.t0: %s}, ", subscription);
+        json_object_set_new(d->file.subscriptions, name, json_string(subscription));
+    }
     if (dead_letters != NULL) {
         text_add(&d->text, "dead-letters: %s, ", dead_letters);
         declared_state_add(d->file.expected, "%s errors.deadletterqueue.topic.name=%s", group,
@@ -226,10 +243,8 @@ static void draw_access(struct drawing *d)
         text_put(&d->text, "  shop-ci: {password-env: SHOP_CI_PASSWORD}\n");
         declared_state_add(d->file.expected, "user shop-ci");
     }
-    size_t start = d->text.n;
     text_put(&d->text, "acls:\n");
     for (size_t user = 0; drawn_principals[user] != NULL; user++) draw_acls_of(d, user);
-    d->file.acls = strdup(d->text.at + start);
     if (draws(d, 30)) return;
     text_put(&d->text, "quotas:\n  - {for-user: shop, ");
     add_key(d, "quota shop/", DRAW(d, quotas));
@@ -242,7 +257,9 @@ struct drawn_file drawn_file_new(struct rng *rng)
         { "log.retention.ms: 30d", "log.retention.ms=2592000000" },
         { "message.max.bytes: 2MiB", "message.max.bytes=2097152" },
     };
-    struct drawing d = { rng, .file = { .names = json_object(), .expected = json_object() } };
+    struct drawing d = { rng, .file = { .names = json_object(),
+                                        .expected = json_object(),
+                                        .subscriptions = json_object() } };
     text_put(&d.text, "owns: [shop.*, shop-*]\n");
     if (draws(&d, 50)) {
         text_put(&d.text, "cluster:\n  config: {");
@@ -260,7 +277,7 @@ struct drawn_file drawn_file_new(struct rng *rng)
 void drawn_file_free(struct drawn_file *file)
 {
     free(file->text);
-    free(file->acls);
+    json_decref(file->subscriptions);
     json_decref(file->names);
     json_decref(file->expected);
 }

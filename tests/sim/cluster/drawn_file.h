@@ -14,8 +14,8 @@ struct drawn_file {
     json_t *names; /* the keys are "topic NAME" and "group NAME", for all that it may change */
     json_t
         *expected; /* lines of declared_state.h that hold after it is applied, with all its ACLs */
-    char *acls;    /* the section of that name, as a file of its own */
-    uint32_t allowed, denied;               /* by those ACLs; see drawn_request_bit */
+    json_t *subscriptions;                  /* maps each queue that has one to its text */
+    uint32_t allowed, denied;               /* by its ACLs; see drawn_request_bit */
     bool has_short_retention[DRAWN_TOPICS]; /* a minute */
 };
 

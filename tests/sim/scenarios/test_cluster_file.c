@@ -3,7 +3,9 @@
  *
  * Converges  After apply has succeeded, the cluster matches the file, and a second run has no step.
  * Exports    An export has no difference from its cluster, and rebuilds it in an empty one.
+ *            One that leaves out some topics grants no more than its cluster.
  * Keeps      No step loses records unless the file accepts that.
+ * Drops      What only --previous declares has left, or is a mismatch. Topics and queues stay, and are listed.
  * Confined   Nothing changes that the file neither names nor owns.
  * Grants     No moment allows a request that both the first and the last state deny.
  * Declares   No moment allows a further request that the file does not allow itself, and a Deny leaves only
@@ -26,7 +28,7 @@
 #include "tests/sim/cluster/flotilla_sysadmin.h"
 #include "tests/sim/cluster/sim_queue_admin.h"
 
-enum { SEEDS = 8, BROKERS = 3, PATIENCE_MS = 60000, AGING_MS = 70000, RUNS_MAX = 200 };
+enum { SEEDS = 16, BROKERS = 3, PATIENCE_MS = 60000, AGING_MS = 70000, RUNS_MAX = 200 };
 
 static const char other_team[] =
     "owns: [other*]\n"
@@ -36,6 +38,7 @@ static const char other_team[] =
     "acls:\n"
     "  - {principal: other, producer: true, topic: [other.log]}\n"
     "  - {principal: shop, operation: [read], topic: [other.log]}\n"
+    "  - {principal: shop, operation: [write], topic: [other.later]}\n"
     "  - {principal: other, operation: [describe], topic: [sho], prefixed: true}\n"
     "  - {principal: reports, operation: [read], topic: [sho], prefixed: true}\n"
     "  - {principal: shop-ci, deny: true, operation: [write], topic: [shop.t1]}\n"
@@ -111,7 +114,18 @@ static uint64_t metadata_version(void)
     return store_facts(metadata_store())->applied_index;
 }
 
-/* A bit for each principal, topic and operation that the ACLs allow. */
+/* Whether shop may write to the other team's staging topic, if that delivers to this one. */
+static bool may_write_through_staging(const struct acl_set *acls, const char *target)
+{
+    struct acl_query query = { slice_of_text("User:shop"), .operation = ACL_OP_WRITE,
+                               .resource_type = ACL_RESOURCE_TOPIC,
+                               .resource_name = slice_of_text("other.later") };
+    struct acl_decision first = acl_set_decide(acls, &query);
+    query.resource_name = slice_of_text(target);
+    return first.is_allowed && !acl_denies_onward(first, acl_set_decide(acls, &query));
+}
+
+/* A bit for each principal, topic and operation that the ACLs allow, and then those for a staging topic. */
 static uint32_t granted_now(void)
 {
     const struct acl_set *acls = access_acls(store_access(metadata_store()));
@@ -129,6 +143,9 @@ static uint32_t granted_now(void)
                         drawn_request_bit((size_t)(user - drawn_principals),
                                           (size_t)(topic - drawn_acl_topics), op == ACL_OP_WRITE);
             }
+    for (size_t i = 0; drawn_acl_topics[i] != NULL; i++)
+        if (may_write_through_staging(acls, drawn_acl_topics[i]))
+            granted |= drawn_request_bit(3, i, true);
     return granted;
 }
 
@@ -256,6 +273,9 @@ static void accept_blocked_steps(struct release *release)
                              : member(member(release->accepted,
                                              strcmp(noun, "queue") == 0 ? "queues" : "topics"),
                                       json_string_value(json_array_get(words, 2)));
+        if (strcmp(json_string_value(json_array_get(words, 1)), "subscribe") == 0)
+            object = member(member(object, "subscriptions"),
+                            json_string_value(json_array_get(words, 3)));
         if (json_object_get(object, "accept") == NULL) tree_put(object, "accept", json_array());
         json_array_extend(json_object_get(object, "accept"), json_object_get(step, "accept"));
     }
@@ -335,12 +355,51 @@ static void check_records_are_kept(const struct old_records *r, const struct dra
     }
 }
 
+/* Losses that show only after a compaction, a check or a later record. */
+static void check_losses_were_accepted(const struct drawn_file *first,
+                                       const struct drawn_file *second, json_t *accepted,
+                                       json_t *before, json_t *after)
+{
+    static const struct {
+        const char *object, *line, *entry;
+        bool protects;
+    } settings[] = {
+        { "topic shop.table cleanup.policy=compact",
+          "topic shop.table min.compaction.lag.ms=86400000", "min.compaction.lag.ms 1d to", true },
+        { "topic shop.later flotilla.deliver.to=shop.t0", "topic shop.later flotilla.check.max=3",
+          "flotilla.check.max default to 3", false },
+        { "topic shop-orders.fifo flotilla.queue.group=shop-orders.fifo.sqs",
+          "topic shop-orders.fifo flotilla.queue.sqs.deduplication.scope=messageGroup",
+          "deduplication-scope group to", true },
+    };
+    char *entries = json_dumps(accepted, 0);
+    for (size_t i = 0; i < sizeof settings / sizeof *settings; i++) {
+        bool had = json_object_get(before, settings[i].line),
+             has = json_object_get(after, settings[i].line);
+        if (json_object_get(before, settings[i].object) && had != has &&
+            had == settings[i].protects)
+            DEMAND("Keeps", strstr(entries, settings[i].entry) != NULL, settings[i].line);
+    }
+    free(entries);
+    const char *queue;
+    json_t *now;
+    json_object_foreach(second->subscriptions, queue, now)
+    {
+        json_t *old = json_object_get(first->subscriptions, queue);
+        if (old != NULL && !json_equal(old, now) && strcmp(json_string_value(now), "{}") != 0)
+            DEMAND("Keeps",
+                   json_object_get(json_object_get(json_object_get(accepted, "queues"), queue),
+                                   "subscriptions"),
+                   queue);
+    }
+}
+
 /* ---- the other invariants ---- */
 
 /* What a run may remove. */
 struct removals {
     bool prunes;
-    const struct drawn_file *previous; /* whose ACLs are given to --previous; may be NULL */
+    const struct drawn_file *previous; /* it is given to --previous; may be NULL */
 };
 
 static bool is_shops_allow(const char *line)
@@ -348,10 +407,9 @@ static bool is_shops_allow(const char *line)
     return strstr(line, "acl Allow ") == line && strstr(line, ":shop.") != NULL;
 }
 
-static bool was_declared_acl(const char *line, struct removals removals)
+static bool was_declared(const char *line, struct removals removals)
 {
-    return removals.previous != NULL && strstr(line, "acl ") == line &&
-           json_object_get(removals.previous->expected, line) != NULL;
+    return removals.previous != NULL && json_object_get(removals.previous->expected, line) != NULL;
 }
 
 static bool may_change(const char *line, const struct drawn_file *file, struct removals removals)
@@ -362,9 +420,9 @@ static bool may_change(const char *line, const struct drawn_file *file, struct r
     {
         if (strstr(line, name) == line && line[strlen(name)] == ' ') return true;
     }
+    if (was_declared(line, removals)) return true;
     if (strstr(line, "cluster ") == line) return strstr(file->text, "cluster:") != NULL;
-    return (removals.prunes && is_shops_allow(line)) || was_declared_acl(line, removals) ||
-           strstr(line, "quota shop/ ") == line;
+    return (removals.prunes && is_shops_allow(line)) || strstr(line, "quota shop/ ") == line;
 }
 
 static void check_result(const struct drawn_file *file, struct removals removals, json_t *before,
@@ -376,7 +434,7 @@ static void check_result(const struct drawn_file *file, struct removals removals
     json_object_foreach(before, line, unused)
     {
         DEMAND("Declares",
-               strstr(line, "acl Deny ") != line || was_declared_acl(line, removals) ||
+               strstr(line, "acl Deny ") != line || was_declared(line, removals) ||
                    json_object_get(after, line),
                line);
         DEMAND("Confined", may_change(line, file, removals) || json_object_get(after, line), line);
@@ -385,9 +443,60 @@ static void check_result(const struct drawn_file *file, struct removals removals
     {
         DEMAND("Confined", strstr(line, "other") == NULL || json_object_get(before, line), line);
         bool must_leave = (removals.prunes && is_shops_allow(line)) ||
-                          (was_declared_acl(line, removals) && strstr(line, "acl Allow ") == line);
+                          (was_declared(line, removals) && strstr(line, "acl Allow ") == line);
         DEMAND("Converges", !must_leave || json_object_get(file->expected, line), line);
     }
+}
+
+static bool plan_mentions(const json_t *plan, const char *kind, const char *words)
+{
+    const json_t *remarks = json_object_get(plan, kind);
+    for (size_t i = 0; i < json_array_size(remarks); i++)
+        if (strstr(tree_text(json_array_get(remarks, i), "text"), words) != NULL) return true;
+    return false;
+}
+
+/* Whether a line that the file has dropped may stay without a mismatch. */
+static bool is_harmless_remainder(const char *line, const struct drawn_file *file,
+                                  const json_t *plan)
+{
+    char name[64], key[128];
+    if (sscanf(line, "topic %63s", name) != 1 && sscanf(line, "group %63s", name) != 1)
+        return false;
+    if (strstr(line, " replicas ") != NULL || strstr(line, "share.delivery.count.limit=5") != NULL)
+        return true; /* a size is not compared, and 5 is the default */
+    if (line[0] == 'g' && strstr(name, ".sqs") == NULL) return false;
+    if (line[0] == 'g') *strstr(name, ".sqs") = '\0';
+    snprintf(key, sizeof key, "\n  %s: {", name);
+    if (strstr(file->text, key) != NULL) return false;
+    snprintf(key, sizeof key, " %s is in no file, and stays", name);
+    return plan_mentions(plan, "extras", key);
+}
+
+static void check_dropped(const struct drawn_file *previous, const struct drawn_file *file,
+                          const struct release *release, json_t *after)
+{
+    const char *line;
+    json_t *unused;
+    run_on("diff -o json", release);
+    json_t *plan = json_loads(w.out, 0, NULL);
+    json_object_foreach(previous->expected, line, unused)
+    {
+        if (json_object_get(file->expected, line) || !json_object_get(after, line)) continue;
+        DEMAND("Drops",
+               strstr(line, "acl ") == line
+                   ? plan_mentions(plan, "mismatches", line + strlen("acl "))
+                   : is_harmless_remainder(line, file, plan),
+               line);
+    }
+    json_object_foreach(previous->subscriptions, line, unused)
+    {
+        char words[80];
+        snprintf(words, sizeof words, "queue %s", line);
+        if (json_object_get(file->subscriptions, line) == NULL)
+            DEMAND("Drops", plan_mentions(plan, "mismatches", words), line);
+    }
+    json_decref(plan);
 }
 
 static void replay(char *plan)
@@ -405,15 +514,16 @@ static void replay(char *plan)
 
 struct outcome {
     json_t *state;
-    char *plan, *export;
+    char *plan, *export, *partial_export;
+    uint32_t granted;
 };
 
 static struct outcome apply_second_file(const struct drawn_file *first,
                                         const struct drawn_file *second, struct removals removals)
 {
-    char options[64];
-    int previous = text_file(removals.previous != NULL ? removals.previous->acls : "{}");
-    snprintf(options, sizeof options, "--previous /proc/self/fd/%d%s", previous,
+    char options[80];
+    int previous = text_file(removals.previous != NULL ? removals.previous->text : "{}");
+    snprintf(options, sizeof options, "--delete-users --previous /proc/self/fd/%d%s", previous,
              removals.prunes ? " --prune" : "");
     struct release release = { second->text, .options = options };
     struct old_records records = write_old_records(first);
@@ -435,7 +545,10 @@ static struct outcome apply_second_file(const struct drawn_file *first,
     assert_true(kills > 0 || steps < 2);
     settle_cluster();
     o.state = declared_state_of(w.f);
+    o.granted = granted_now();
     check_result(second, removals, before, o.state);
+    check_losses_were_accepted(first, second, release.accepted, before, o.state);
+    if (removals.previous != NULL) check_dropped(first, second, &release, o.state);
     uint64_t version = metadata_version();
     DEMAND("Converges", run_on("apply", &release) == CLI_DONE && metadata_version() == version,
            second->text);
@@ -446,6 +559,8 @@ static struct outcome apply_second_file(const struct drawn_file *first,
     DEMAND("Exports",
            run_on("diff --check", &(struct release){ o.export, .options = "--prune" }) == CLI_DONE,
            o.export);
+    DEMAND("Exports", run_line("export --exclude shop.t1,shop.t2", "") == CLI_DONE, "");
+    o.partial_export = strdup(w.out);
     json_decref(before);
     json_decref(release.accepted);
     kafka_free(records.k);
@@ -476,6 +591,8 @@ static void run_story(void *unused, uint64_t seed)
     close_cluster();
 
     open_cluster(seed);
+    apply_fully(o.partial_export);
+    DEMAND("Exports", (granted_now() & ~o.granted) == 0, o.partial_export);
     apply_fully(o.export);
     demand_state("Exports", o.state);
     close_cluster();
@@ -483,6 +600,7 @@ static void run_story(void *unused, uint64_t seed)
     json_decref(o.state);
     free(o.plan);
     free(o.export);
+    free(o.partial_export);
     drawn_file_free(&first);
     drawn_file_free(&second);
 }

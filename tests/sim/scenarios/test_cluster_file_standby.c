@@ -75,3 +75,28 @@ TEST(a_return_names_the_empty_namesakes_that_the_old_primary_has_created)
     require(PRIMARY, "topic delete t2 --yes --wait");
     require(STANDBY, RETURN);
 }
+
+TEST(a_longer_default_is_blocked_if_it_replaces_a_still_longer_inherited_one)
+{
+    mirror_story_begin(1, NULL, NULL);
+    fill(PRIMARY, "t", 1);
+    require(PRIMARY, "cluster config --set log.retention.ms=30d");
+    require(STANDBY, CREATE_STANDBY);
+    await_passed_check();
+    require(STANDBY, "mirror failover m --yes");
+    expect_run(STANDBY, "apply", "cluster: {config: {log.retention.ms: 14d}}", CLI_FAILED,
+               "the retention of topic t falls from 30d to 14d");
+    expect_run(STANDBY, "apply", "cluster: {config: {log.retention.ms: 40d}}", CLI_DONE, "Applied");
+}
+
+TEST(a_standby_sets_and_prunes_the_settings_that_its_mirror_does_not_copy)
+{
+    const char *file =
+        "topics: {t: {config: {local.retention.ms: 1d, segment.ms: 1h}}}\n" READER_ACL;
+    begin_with_reader();
+    expect_run(STANDBY, "apply", file, CLI_DONE, "~ topic config t --set local.retention.ms=1d  #");
+    expect_run(STANDBY, "diff --check", file, CLI_FAILED,
+               "x topic config t --set segment.ms=1h  #");
+    expect_run(STANDBY, "apply", BASE_FILE READER_ACL, CLI_DONE,
+               "- topic config t --unset local.retention.ms");
+}

@@ -1,7 +1,8 @@
 {{/*
 The hook provision makes the cluster match clusterFiles, topics, users and acls:
 
-1. Check the files with flotilla diff, so that a mistake changes nothing.
+1. Check the files and passwords with a dry run. A release that fails there changes nothing, and
+   must leave no record, or the next one would remove what an operator has made by hand.
 2. Append them to the topic __flotilla_chart, which records what releases have declared.
 3. Apply them, with the passwords.
 4. For each earlier record, remove what it has and this release lacks.
@@ -39,7 +40,7 @@ run "The list of topics" /dev/null topic list --output json > topics
 {{- if include "flotilla.namesGroup" . }}
 {{ include "flotilla.awaitGroups" . }}
 {{- end }}
-converge diff "$@" > /dev/null
+converge apply --dry-run --set-passwords "$@" > /dev/null
 {{- $authorization := get (include "flotilla.config" (list $ "controller") | fromYaml) "authorization" | toString }}
 {{- if and $f.secure (not (has $authorization (list "off" "false"))) }}
 # A client that may write to every topic could otherwise have a Deny removed.

@@ -67,7 +67,9 @@ static int make_plan(struct cli *cli, struct session *s, enum plan_purpose purpo
     /* The steps share these connections. */
     if (cli_controllers(cli) == NULL) return CLI_USAGE;
     if (cli_brokers(cli, &exit) == NULL) return (int)exit;
-    int failed = live_cluster_read(cli, (struct live_scope){ .files = &s->files }, &s->live);
+    int failed =
+        live_cluster_read(cli, (struct live_scope){ .files = &s->files, .previous = &s->previous },
+                          &s->live);
     if (failed == CLI_DONE) failed = probe_authorizer(cli, s);
     if (failed == CLI_DONE) failed = plan_check_schemas(cli, &s->files, &s->plan, &schema_checks);
     if (failed == CLI_DONE)

@@ -81,6 +81,14 @@ const struct declaration *comparer_previous(const struct comparer *c, const stru
     return declarations_find(c->in->previous, d->kind, d->name);
 }
 
+void comparer_note_dropped(struct comparer *c, const struct declaration *d, const char *what,
+                           const char *reason)
+{
+    plan_remark(c->plan, REMARK_MISMATCH, d->place,
+                "the files have dropped %s of %s, which stays in force because %s", what,
+                comparer_title(c, d), reason);
+}
+
 void comparer_note_owner(struct comparer *c, struct plan_step *step, const char *source,
                          const char *destination)
 {
@@ -158,7 +166,8 @@ static void list_undeclared(struct comparer *c)
         for (size_t i = 0; i < live->of[kinds[k]].n; i++) {
             const struct declaration *d = live->of[kinds[k]].at[i];
             if (declarations_find(files, d->kind, d->name) == NULL &&
-                matches_owns(files, d->name) &&
+                (matches_owns(files, d->name) ||
+                 (d->kind != DECLARED_USER && comparer_previous(c, d) != NULL)) &&
                 !(d->kind <= DECLARED_QUEUE && table_has(implied, d->name)) &&
                 live_cluster_mirror_of(c->in->live, d->kind, d->name) == NULL)
                 plan_remark(c->plan, REMARK_EXTRA, NO_PLACE, "%s is in no file, and stays",

@@ -5,7 +5,6 @@
  * `absent` or by having declared it before. */
 #include "common/base/queue_names.h"
 #include "common/base/text.h"
-#include "common/security/deny_match.h"
 #include "controller/cli/commands/cluster_file/compare_impl.h"
 #include "controller/cli/commands/cluster_file/export_acls.h"
 #include "controller/cli/commands/cluster_file/live_reading.h"
@@ -299,13 +298,14 @@ static bool owns_resource(struct acl_comparer *a, const struct acl_binding *acl)
     return !is_prefix && (is_part || covers_declared(a, acl));
 }
 
-/* Whether the ACL applies to something of the files, although they do not own its whole resource. */
+/* Whether the ACL applies to something of the files, although they do not own its whole resource.
+ * A right on the cluster always does. The caller's own are not worth a line in every plan. */
 static bool reaches_owned(const struct acl_comparer *a, const struct acl_binding *acl)
 {
     const declared_values *owns = &a->c->in->files->owns;
-    if (acl->resource_type == ACL_RESOURCE_CLUSTER ||
-        acl_options_resource_option(acl->resource_type) == NULL)
-        return false;
+    if (acl->resource_type == ACL_RESOURCE_CLUSTER)
+        return !names_caller(a->c->in->live, acl->principal);
+    if (acl_options_resource_option(acl->resource_type) == NULL) return false;
     for (size_t i = 0; i < owns->n; i++)
         if (acl_binding_applies_to(acl, slice_of_text(owns->at[i].text))) return true;
     return covers_declared(a, acl);
@@ -340,29 +340,6 @@ static const char *protection_of(struct acl_comparer *a, const struct acl_bindin
         (acl->operation == ACL_OP_DESCRIBE || acl->operation == ACL_OP_DESCRIBE_CONFIGS))
         return "its principal may check the files with flotilla diff";
     return export_can_declare_acl(acl, &(struct err){ 0 }) ? NULL : "no file can declare it";
-}
-
-/* The members of a group are unknown. */
-static bool may_share_caller(struct slice denied, struct slice allowed)
-{
-    return !slice_has_prefix(denied, "User:") || !slice_has_prefix(allowed, "User:") ||
-           slice_equal_text(denied, ACL_ANY_USER) || slice_equal_text(allowed, ACL_ANY_USER) ||
-           slice_equal(denied, allowed) || deny_match(denied, allowed) != DENY_UNRELATED;
-}
-
-/* A Deny for a topic also binds the staging topic and the groups that are named after it. */
-static bool limits(const struct acl_binding *deny, const struct acl_binding *allow)
-{
-    static const char *const suffixes[] = { SQS_STAGING_SUFFIX, SQS_GROUP_SUFFIX, FEED_GROUP_SUFFIX,
-                                            REDRIVE_GROUP_SUFFIX };
-    bool overlaps = acl_binding_overlaps(deny, allow);
-    for (size_t i = 0; !overlaps && deny->resource_type == ACL_RESOURCE_TOPIC &&
-                       i < sizeof suffixes / sizeof *suffixes;
-         i++) {
-        struct slice topic = queue_name_before(allow->resource_name, suffixes[i]);
-        overlaps = topic.n > 0 && acl_binding_applies_to(deny, topic);
-    }
-    return overlaps && may_share_caller(deny->principal, allow->principal);
 }
 
 static int order_bindings(const void *left, const void *right)
@@ -435,7 +412,7 @@ static void list_foreign(struct acl_comparer *a, binding_list *allows)
 struct acl_extras {
     binding_list removed, listed, foreign;
     binding_list dropped_denies; /* that only the previous files declare */
-    binding_list kept_allows;
+    binding_list kept_allows;    /* one of each principal that keeps any */
 };
 
 /* Returns whether the ACL leaves. */
@@ -480,15 +457,16 @@ static bool sort_extra(struct acl_comparer *a, const struct acl_binding *acl, st
     return false;
 }
 
-/* Its removal must grant only what the files allow themselves. */
+/* Its removal must grant only what the files allow themselves. The resources do not count, because a Deny
+ * also binds requests for other ones, such as a staging topic that delivers to its topic. */
 static void drop_deny(struct acl_comparer *a, const struct acl_binding *deny, struct acl_extras *x)
 {
     for (size_t i = 0; i < x->kept_allows.n; i++) {
-        if (!limits(deny, &x->kept_allows.at[i])) continue;
+        if (!export_deny_may_bind(deny->principal, x->kept_allows.at[i].principal)) continue;
         plan_remark(
             a->c->plan, REMARK_MISMATCH, NO_PLACE,
-            "the files have dropped '%s', which stays because it limits '%s', and that is in "
-            "no file. Declare one of them with absent: true, or the Deny again",
+            "the files have dropped '%s', which stays because it may limit '%s', and that is in "
+            "no file. Declare the Deny again, or with absent: true",
             rule_of(a, deny), rule_of(a, &x->kept_allows.at[i]));
         return;
     }
@@ -499,12 +477,17 @@ static void remove_extras(struct acl_comparer *a)
 {
     const struct live_cluster *live = a->c->in->live;
     struct acl_extras x = { 0 };
+    json_t *keepers = json_object();
     for (size_t i = 0; i < live->acls.n; i++) note_operator(a, &live->acls.at[i]);
     for (size_t i = 0; i < live->acls.n; i++) {
         const struct acl_binding *acl = &live->acls.at[i];
-        if (!table_has(a->wanted, key_of(a, acl)) && !sort_extra(a, acl, &x) && !is_deny(acl))
-            ARRAY_APPEND(&x.kept_allows, *acl);
+        if (table_has(a->wanted, key_of(a, acl)) || sort_extra(a, acl, &x) || is_deny(acl))
+            continue;
+        const char *principal = text_of(a, acl->principal);
+        if (!table_has(keepers, principal)) ARRAY_APPEND(&x.kept_allows, *acl);
+        table_put(keepers, principal, "");
     }
+    json_decref(keepers);
     for (size_t i = 0; i < x.dropped_denies.n; i++) drop_deny(a, &x.dropped_denies.at[i], &x);
     add_deletions(a, &x.removed, true);
     add_deletions(a, &x.listed, false);

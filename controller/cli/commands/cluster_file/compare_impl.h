@@ -4,6 +4,7 @@
 
 #include "controller/cli/commands/cluster_file/compare.h"
 #include "controller/cli/commands/cluster_file/draft.h"
+#include "controller/cli/commands/topic/setting_loss.h"
 
 #define NO_PLACE ((struct file_place){ 0 })
 
@@ -49,6 +50,10 @@ bool comparer_creates_topic(const struct comparer *c, const char *name);
 void comparer_require_topic(struct comparer *c, const struct declaration *d, const char *name);
 /* The object in the previous files, or NULL. */
 const struct declaration *comparer_previous(const struct comparer *c, const struct declaration *d);
+/* What only the previous files declare gets a step that removes it, or else this mismatch. The rules that
+ * spare something from --prune apply only to what no file has declared. */
+void comparer_note_dropped(struct comparer *c, const struct declaration *d, const char *what,
+                           const char *reason);
 /* For a step that makes its caller the owner of a path along which brokers copy records. */
 void comparer_note_owner(struct comparer *c, struct plan_step *step, const char *source,
                          const char *destination);
@@ -73,6 +78,8 @@ void comparer_await_target(struct comparer *c, const struct declaration *d,
                            enum declaration_kind kind, const char *name);
 void comparer_withhold_with(struct comparer *c, const struct declaration *d,
                             const struct declaration *parent);
+/* Whether this cluster decides the setting of a topic also while a mirror writes that. */
+bool comparer_is_local_setting(const char *name);
 /* After all other parts. It turns the withheld steps into mismatches. */
 void compare_withhold_steps(struct comparer *c);
 
@@ -91,12 +98,17 @@ bool settings_put(const struct settings_reading *r, struct slice name, struct sl
 /* The place for comparer_read. */
 struct file_place settings_place(const struct settings_reading *r);
 
+/* Adds the change of a queue's or subscription's option to the draft, with what it can lose. */
+void comparer_judge_option(struct draft *to, struct plan_change change, enum setting_owner owner,
+                           unsigned conditions);
+
 /* The three command lines that may follow from one object's differences. */
 struct edits {
     struct comparer *c;
     const struct declaration *object;
     struct draft change, removal, extra;
-    bool removes_later; /* in PHASE_REMOVE_SETTINGS, and not in the step of the changes */
+    unsigned conditions; /* of a queue; see enum loss_condition */
+    bool removes_later;  /* in PHASE_REMOVE_SETTINGS, and not in the step of the changes */
 };
 
 struct edits edits_begin(struct comparer *c, const struct declaration *object, const char *group);

@@ -1,5 +1,6 @@
 /* Withholds the steps that a mirror or a fence forbids. Such an object is compared like any other, and each
  * of its steps then becomes a mismatch. So a difference never passes a check because a mirror might remove it. */
+#include "common/config/mirror_settings.h"
 #include "controller/cli/commands/cluster_file/compare_impl.h"
 
 static const char *reason_of(const struct comparer *c, const struct declaration *d)
@@ -66,10 +67,23 @@ void comparer_withhold_with(struct comparer *c, const struct declaration *d,
     withhold(c, d, reason_of(c, parent));
 }
 
-/* Each cluster chooses the replicas of its copies itself. */
+/* A mirror also copies validation and the topic's own choice of tiering, if this cluster can have them. */
+bool comparer_is_local_setting(const char *name)
+{
+    const struct topic_option *option = topic_option_find(slice_of_text(name));
+    return option != NULL && !mirror_setting_is_copied(option) &&
+           !topic_option_is_staging(option) && !topic_option_is_validation(option) &&
+           strcmp(name, "remote.storage.enable") != 0;
+}
+
+/* Each cluster chooses the replicas of its copies itself, and the settings that no mirror copies. */
 static bool is_local_choice(const struct plan_step *step)
 {
-    return step->phase == PHASE_RESIZE_TOPICS && strcmp(step->changes.at->key, "replication") == 0;
+    bool is_local = step->object->kind == DECLARED_TOPIC && step->changes.n > 0;
+    for (size_t i = 0; i < step->changes.n; i++)
+        is_local &= strcmp(step->changes.at[i].key, "replication") == 0 ||
+                    comparer_is_local_setting(step->changes.at[i].key);
+    return is_local;
 }
 
 void compare_withhold_steps(struct comparer *c)

@@ -6,6 +6,8 @@
 #include "controller/cli/commands/cluster_file/compare_impl.h"
 #include "controller/cli/commands/group/group_config.h"
 
+#define DELIVERY_LIMIT "share.delivery.count.limit"
+
 /* ---- the settings of a group ---- */
 
 struct group_reading {
@@ -105,8 +107,11 @@ static void edit_settings(struct edits *e, const json_t *wanted, json_t *pending
         /* The controllers add that setting to a new dead-letter topic. */
         bool is_implied =
             strcmp(name, DEAD_LETTER_COPY) == 0 && table_has(wanted, DEAD_LETTER_TOPIC);
-        if (!table_has(wanted, name) && !is_implied && json_is_string(value))
+        if (table_has(wanted, name) || !json_is_string(value)) continue;
+        if (!is_implied)
             edits_unset(e, name, json_string_value(value), table_has(previous, name));
+        else if (table_has(previous, name))
+            edits_set(e, name, "true", json_string_value(value));
     }
     json_decref(previous);
 }
@@ -169,15 +174,15 @@ static const char *option_meaning(struct plan *plan, const struct option *o, con
     return plan_printf(plan, "%s", formatted);
 }
 
-static void change_attribute(struct draft *to, const char *key, const char *has, const char *wanted)
+static void change_attribute(const struct edits *e, struct draft *to, const char *key,
+                             const char *has, const char *wanted)
 {
     const struct option *o = draft_find_option(to, key);
     struct plan_change change = { key, has != NULL ? option_meaning(to->plan, o, has) : "none",
-                                  option_meaning(to->plan, o, wanted),
-                                  .may_lose = strcmp(key, "retention") == 0 };
+                                  .to = option_meaning(to->plan, o, wanted) };
     if (has != NULL && strcmp(change.from, change.to) == 0) return;
     draft_declared_option(to, &(struct declared_value){ .key = key, .text = wanted });
-    ARRAY_APPEND(&to->changes, change);
+    comparer_judge_option(to, change, SETTING_OF_QUEUE, e->conditions);
 }
 
 static void reset_attributes(struct edits *e, const struct declaration *live)
@@ -198,9 +203,13 @@ static void reset_attributes(struct edits *e, const struct declaration *live)
             draft_option(to, "no-dead-letters", NULL);
             ARRAY_APPEND(&to->changes,
                          (struct plan_change){ has->key, has->text, .to = "default" });
-        } else if (preset != NULL && (strcmp(has->key, "max-attempts") != 0 ||
-                                      declared_find(wanted, "dead-letters") != NULL)) {
-            change_attribute(to, has->key, has->text, preset);
+        } else if (preset == NULL) {
+            /* edit_settings removes the lag limit. */
+            if (was_declared && strcmp(has->key, "lag-limit") != 0)
+                comparer_note_dropped(e->c, e->object, has->key, "no command removes it");
+        } else if (strcmp(has->key, "max-attempts") != 0 ||
+                   declared_find(wanted, "dead-letters") != NULL) {
+            change_attribute(e, to, has->key, has->text, preset);
         }
     }
 }
@@ -211,11 +220,14 @@ static struct plan_step *configure_queue(struct comparer *c, const struct declar
 {
     json_t *settings = settings_of(c, has, NULL), *pending = json_deep_copy(wanted);
     struct edits e = edits_begin(c, d, "queue");
+    const char *limit =
+        tree_text(table_has(wanted, DELIVERY_LIMIT) ? wanted : settings, DELIVERY_LIMIT);
+    if (limit != NULL && limit[0] != '-') e.conditions = WHILE_DISCARDING;
     for (size_t i = 0; i < d->options.n; i++) {
         const struct declared_value *option = &d->options.at[i];
         if (draft_find_option(&e.change, option->key) != NULL &&
             !edit_by_option(&e, option, pending, settings))
-            change_attribute(&e.change, option->key,
+            change_attribute(&e, &e.change, option->key,
                              declared_text(&has->options, option->key, NULL), option->text);
     }
     reset_attributes(&e, has);
@@ -268,7 +280,7 @@ static bool check_queue(struct comparer *c, const struct declaration *d)
         mistake = "max-attempts needs dead-letters";
     else if (declared_find(&d->settings, DEAD_LETTER_TOPIC) != NULL)
         mistake = "write dead-letters instead of the setting " DEAD_LETTER_TOPIC;
-    else if (target != NULL && declared_find(&d->settings, "share.delivery.count.limit") != NULL)
+    else if (target != NULL && declared_find(&d->settings, DELIVERY_LIMIT) != NULL)
         mistake = "write max-attempts instead of the setting share.delivery.count.limit";
     if (mistake != NULL)
         plan_remark(c->plan, REMARK_ERROR, d->place, "queue %s: %s", d->name, mistake);

@@ -64,6 +64,11 @@ static bool reset_extras(struct edits *e, const declared_values *has)
     draft_option(to, "reset", NULL);
     for (size_t i = 0; i < has->n; i++) {
         const struct declared_value *kept = declared_find(&e->object->options, has->at[i].key);
+        if (kept == NULL && to == &e->extra && previous != NULL &&
+            declared_find(&previous->options, has->at[i].key) != NULL)
+            comparer_note_dropped(e->c, e->object, has->at[i].key,
+                                  "its removal also resets settings that are in no file. Declare "
+                                  "those, or use --prune");
         if (kept == NULL)
             ARRAY_APPEND(&to->changes,
                          (struct plan_change){ has->at[i].key, has->at[i].text, .to = "default" });

@@ -9,7 +9,6 @@
 #include "common/config/quantity.h"
 #include "common/config/rate_setting.h"
 #include "controller/cli/commands/cluster_file/compare_impl.h"
-#include "controller/cli/commands/topic/loss_preview.h"
 
 /* ---- meanings ---- */
 
@@ -157,9 +156,13 @@ static const char *add_change(struct edits *e, struct draft *to, const char *nam
                               const char *wanted)
 {
     const char *key = plan_printf(to->plan, "%s", name);
-    bool may_lose = loss_preview_concerns(topic_option_of(e->object->kind, slice_of_text(name)));
-    ARRAY_APPEND(&to->changes, (struct plan_change){ key, shown(to->plan, has),
-                                                     shown(to->plan, wanted), may_lose });
+    const struct topic_option *of_topic = topic_option_of(e->object->kind, slice_of_text(name));
+    bool may_lose = of_topic != NULL ? setting_can_lose(SETTING_OF_TOPIC, of_topic->name)
+                                     : e->object->kind != DECLARED_CLUSTER &&
+                                           setting_can_lose(SETTING_OF_GROUP, name);
+    ARRAY_APPEND(&to->changes,
+                 (struct plan_change){ key, shown(to->plan, has), shown(to->plan, wanted),
+                                       .may_lose = may_lose });
     return key;
 }
 
@@ -179,11 +182,20 @@ struct draft *edits_removal(struct edits *e, bool was_declared)
 void edits_unset(struct edits *e, const char *name, const char *has, bool was_declared)
 {
     /* A mirror also gives its copy the source's defaults, which no file declares. */
-    if (e->object->kind == DECLARED_TOPIC &&
+    if (!was_declared && e->object->kind == DECLARED_TOPIC && !comparer_is_local_setting(name) &&
         live_cluster_mirror_of(e->c->in->live, DECLARED_TOPIC, e->object->name) != NULL)
         return;
     struct draft *to = edits_removal(e, was_declared);
     draft_option(to, "unset", add_change(e, to, name, has, NULL));
+}
+
+void comparer_judge_option(struct draft *to, struct plan_change change, enum setting_owner owner,
+                           unsigned conditions)
+{
+    change.may_lose = setting_can_lose(owner, change.key);
+    change.loss = setting_loss(
+        (struct setting_change){ owner, change.key, change.from, change.to, conditions });
+    ARRAY_APPEND(&to->changes, change);
 }
 
 static struct plan_step *add_step(struct edits *e, struct draft *take_d, enum plan_phase phase)
@@ -199,7 +211,7 @@ static struct plan_step *add_step(struct edits *e, struct draft *take_d, enum pl
     }
     struct plan_step *step =
         draft_to_step(take_d, e->object, phase, only_removes ? STEP_REMOVES : STEP_CHANGES);
-    /* loss_preview_concerns is the command's own test, and such steps can share requests. */
+    /* setting_can_lose is the command's own test, and such steps can share requests. */
     step->is_accepted |= e->object->kind == DECLARED_TOPIC && !may_lose;
     return step;
 }

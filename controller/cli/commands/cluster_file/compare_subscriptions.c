@@ -47,6 +47,17 @@ static bool read_declared(struct comparer *c, const struct declaration *d,
     return comparer_read(c, &line, d->place, read_subscription, r);
 }
 
+/* An entry of `accept` repeats the value, so a filter has one spelling there, on one line. */
+static const char *compact_value(struct plan *plan, const char *text)
+{
+    json_t *filter = json_loads(text, 0, NULL);
+    char *compact = json_dumps(filter, JSON_COMPACT | JSON_SORT_KEYS);
+    const char *value = compact != NULL ? plan_printf(plan, "%s", compact) : text;
+    free(compact);
+    json_decref(filter);
+    return value;
+}
+
 static void change(struct comparer *c, const struct declaration *d, const struct declaration *live,
                    unsigned differences)
 {
@@ -54,6 +65,9 @@ static void change(struct comparer *c, const struct declaration *d, const struct
         declarations_find_subscription(c->in->previous, d->name, d->topic);
     struct draft line = subscription_draft(c, "subscribe", d);
     struct draft extra = subscription_draft(c, "subscribe", d);
+    const char *filter =
+        declared_text(&d->options, "filter", declared_text(&live->options, "filter", "{}"));
+    unsigned conditions = strcmp(compact_value(c->plan, filter), "{}") != 0 ? WHILE_FILTERED : 0;
     for (size_t i = 0; i < sizeof attributes / sizeof *attributes; i++) {
         const char *key = attributes[i].option, *preset = attributes[i].preset;
         const char *has = declared_text(&live->options, key, preset);
@@ -63,9 +77,13 @@ static void change(struct comparer *c, const struct declaration *d, const struct
             continue;
         bool was_declared = previous != NULL && declared_find(&previous->options, key) != NULL;
         struct draft *to = wanted != NULL || was_declared || c->in->prunes ? &line : &extra;
-        struct plan_change x = { key, has, .to = wanted != NULL ? wanted : preset };
-        draft_option(to, key, x.to);
-        ARRAY_APPEND(&to->changes, x);
+        if (wanted == NULL) wanted = preset;
+        if (wanted == preset && to == &line && strcmp(key, "filter") == 0) conditions = 0;
+        draft_option(to, key, wanted);
+        comparer_judge_option(to,
+                              (struct plan_change){ key, compact_value(c->plan, has),
+                                                    .to = compact_value(c->plan, wanted) },
+                              SETTING_OF_SUBSCRIPTION, conditions);
     }
     if (extra.changes.n > 0) draft_to_extra(&extra, d->place, NULL);
     if (line.changes.n > 0)
@@ -137,6 +155,23 @@ static void remove_subscription(struct comparer *c, const struct declaration *qu
                 removes ? "" : "--prune, and ", live->topic));
 }
 
+/* A dropped queue stays, and its subscription would go on filling it. */
+static void note_dropped_with_queue(struct comparer *c, const struct declaration *previous)
+{
+    const struct live_cluster *live = c->in->live;
+    struct live_object queue = live_cluster_find(live, DECLARED_QUEUE, previous->name);
+    if (queue.state == LIVE_UNKNOWN)
+        plan_remark(c->plan, REMARK_UNKNOWN, previous->place, "%s is unknown: %s",
+                    comparer_title(c, previous), queue.reason);
+    else if (declarations_find_subscription(&live->set, previous->name, previous->topic) != NULL)
+        plan_remark(
+            c->plan, REMARK_MISMATCH, NO_PLACE,
+            "the files have dropped queue %s, whose subscription to %s goes on. Its removal "
+            "can lose messages, so declare the queue with accept: [subscription %s to none], "
+            "or run flotilla queue delete %s",
+            previous->name, previous->topic, previous->topic, previous->name);
+}
+
 void compare_subscriptions(struct comparer *c)
 {
     const struct declarations *files = c->in->files, *live = &c->in->live->set;
@@ -148,5 +183,10 @@ void compare_subscriptions(struct comparer *c)
         if (queue != NULL && is_comparable(c, d->name) &&
             declarations_find_subscription(files, d->name, d->topic) == NULL)
             remove_subscription(c, queue, d);
+    }
+    for (size_t i = 0; i < c->in->previous->of[DECLARED_SUBSCRIPTION].n; i++) {
+        const struct declaration *d = c->in->previous->of[DECLARED_SUBSCRIPTION].at[i];
+        if (declarations_find(files, DECLARED_QUEUE, d->name) == NULL)
+            note_dropped_with_queue(c, d);
     }
 }

@@ -221,14 +221,36 @@ static const char *value_of(const json_t *settings, const char *name)
 }
 
 /* Settings that other commands maintain. Pruning them would undo those commands, or the next run. */
-static bool is_maintained(const struct comparer *c, const struct declaration *d, const json_t *has,
-                          const char *name)
+static bool is_maintained(const struct comparer *c, const struct declaration *d,
+                          const json_t *wanted, const json_t *has, const char *name)
 {
-    if (strcmp(name, TOPIC_FENCED_BY) == 0 || strcmp(name, SNS_SETTING_CREATED) == 0 ||
-        declarations_find(&c->in->live->set, DECLARED_QUEUE, d->name) != NULL)
+    struct slice key = slice_of_text(name);
+    bool is_queue = declarations_find(&c->in->live->set, DECLARED_QUEUE, d->name) != NULL;
+    bool is_made_queue_here = table_has(wanted, TOPIC_QUEUE_GROUP) &&
+                              declarations_find(c->in->files, DECLARED_QUEUE, d->name) == NULL;
+    if (strcmp(name, TOPIC_FENCED_BY) == 0 ||
+        (is_queue && slice_has_prefix(key, SQS_SETTING_PREFIX)) ||
+        (is_queue && !is_made_queue_here &&
+         (slice_has_prefix(key, "flotilla.queue.") || strcmp(name, "segment.ms") == 0)))
         return true;
     return slice_equal_text(slice_of_text(tree_text(has, DEAD_LETTER_TOPIC_ENABLE)), "true") &&
            group_config_gives_dead_letter_topic(name, tree_text(has, name));
+}
+
+/* Whether an option of another object in the files stands for the topic's setting. */
+static bool is_declared_elsewhere(const struct comparer *c, const struct declaration *d,
+                                  const json_t *has, const char *name)
+{
+    const struct declarations *files = c->in->files;
+    const struct declaration *queue = declarations_find(files, DECLARED_QUEUE, d->name);
+    const char *option = live_queue_option_of(name);
+    if (queue != NULL && option != NULL) return declared_find(&queue->options, option) != NULL;
+    if (!group_config_gives_dead_letter_topic(name, tree_text(has, name))) return false;
+    for (size_t i = 0; i < files->of[DECLARED_GROUP].n; i++)
+        if (strcmp(declared_text(&files->of[DECLARED_GROUP].at[i]->options, "dead-letters", ""),
+                   d->name) == 0)
+            return true;
+    return false;
 }
 
 static bool has_same_destinations(struct comparer *c, const struct declaration *d,
@@ -260,8 +282,14 @@ static void compare_settings(struct comparer *c, const struct declaration *d, js
         edits_set(&e, name, json_string_value(value), value_of(has, name));
     json_object_foreach(has, name, value)
     {
-        if (value_of(wanted, name) == NULL && !is_maintained(c, d, has, name))
-            edits_unset(&e, name, json_string_value(value), value_of(previous, name) != NULL);
+        bool was_declared = value_of(previous, name) != NULL;
+        if (value_of(wanted, name) != NULL) continue;
+        if (strcmp(name, SNS_SETTING_CREATED) == 0) {
+            if (was_declared) comparer_note_dropped(c, d, name, "it is fixed");
+        } else if (was_declared ? !is_declared_elsewhere(c, d, has, name)
+                                : !is_maintained(c, d, wanted, has, name)) {
+            edits_unset(&e, name, json_string_value(value), was_declared);
+        }
     }
     struct plan_step *step = edits_end(&e, PHASE_CONFIGURE_TOPICS);
     if (step != NULL && checks != NULL &&
@@ -270,6 +298,31 @@ static void compare_settings(struct comparer *c, const struct declaration *d, js
         comparer_note_owner(c, step, d->name, checks);
     }
     json_decref(previous);
+}
+
+/* Moves them to a new table. */
+static json_t *take_local_settings(json_t *settings)
+{
+    json_t *local = json_object(), *value;
+    const char *name;
+    void *next;
+    json_object_foreach_safe(settings, next, name, value)
+    {
+        if (!comparer_is_local_setting(name)) continue;
+        json_object_set_nocheck(local, name, value);
+        json_object_del(settings, name);
+    }
+    return local;
+}
+
+/* A step with one setting of the mirror is withheld as a whole, so the others get a step of their own. */
+static void compare_local_settings(struct comparer *c, const struct declaration *d, json_t *wanted,
+                                   json_t *has)
+{
+    json_t *wanted_here = take_local_settings(wanted), *has_here = take_local_settings(has);
+    compare_settings(c, d, wanted_here, has_here);
+    json_decref(wanted_here);
+    json_decref(has_here);
 }
 
 static void compare_topic(struct comparer *c, const struct declaration *d,
@@ -286,6 +339,8 @@ static void compare_topic(struct comparer *c, const struct declaration *d,
         plan_remark(c->plan, REMARK_UNKNOWN, d->place,
                     "topic %s is unknown: flotilla topic create cannot express it", d->name);
     } else if (has_same_destinations(c, d, wanted->settings.table, has.settings.table)) {
+        if (live_cluster_mirror_of(c->in->live, DECLARED_TOPIC, d->name) != NULL)
+            compare_local_settings(c, d, wanted->settings.table, has.settings.table);
         compare_settings(c, d, wanted->settings.table, has.settings.table);
         compare_size(c, d, wanted, &has);
     }

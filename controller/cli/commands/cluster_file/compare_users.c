@@ -51,20 +51,23 @@ static void compare_user(struct comparer *c, const struct declaration *d)
 static void drop_user(struct comparer *c, const struct declaration *previous)
 {
     const struct declaration *live;
-    if (declarations_find(c->in->files, DECLARED_USER, previous->name) != NULL ||
-        secret_of(c, previous) == NULL ||
+    const struct declaration *present =
+        declarations_find(c->in->files, DECLARED_USER, previous->name);
+    if ((present != NULL && secret_of(c, present) != NULL) || secret_of(c, previous) == NULL ||
         live_cluster_find(c->in->live, DECLARED_USER, previous->name).state == LIVE_ABSENT ||
-        !comparer_find_live(c, previous, &live))
+        (present == NULL && !comparer_find_live(c, previous, &live)))
         return;
-    struct draft line = comparer_draft(c, "user", "delete", previous->name);
-    if (!c->in->deletes_users) {
-        draft_to_extra(&line, previous->place, "--delete-users");
+    if (present != NULL) {
+        comparer_note_dropped(c, present, "the password",
+                              "they still name the user. Remove the user from them, which deletes "
+                              "it and keeps its ACLs, or declare a password");
+    } else if (!c->in->deletes_users) {
+        comparer_note_dropped(c, previous, "the password",
+                              "deleting the user needs --delete-users");
     } else if (is_callers_name(c, previous->name)) {
-        plan_remark(c->plan, REMARK_MISMATCH, previous->place,
-                    "the files have dropped user %s, which stays because you are logged in as it",
-                    previous->name);
-        draft_close(&line);
+        comparer_note_dropped(c, previous, "the password", "you are logged in as that user");
     } else {
+        struct draft line = comparer_draft(c, "user", "delete", previous->name);
         draft_to_step(&line, previous, PHASE_REMOVE_ALLOWS, STEP_REMOVES)->is_accepted = true;
     }
 }

@@ -114,6 +114,11 @@ struct plan_step *draft_to_step(struct draft *take_d, const struct declaration *
     json_t *missing = plan_step_missing_accepts(step);
     step->is_accepted = step->changes.n > 0 && json_array_size(missing) == 0;
     json_decref(missing);
+    step->is_blocked = plan_step_has_known_loss(step) && !step->is_accepted;
+    for (size_t i = 0; i < step->changes.n; i++)
+        if (step->changes.at[i].loss != NULL)
+            ARRAY_APPEND(&step->notes,
+                         plan_printf(plan, "the queue can lose %s", step->changes.at[i].loss));
     draft_close(take_d);
     return step;
 }

@@ -2,6 +2,8 @@
 
 #include "common/base/utf8.h"
 #include "common/security/dead_rule.h"
+#include "common/security/deny_match.h"
+#include "controller/cli/commands/cluster_file/live_reading.h"
 #include "controller/cli/commands/security/acl_options.h"
 #include "proto/mirror_selection.h"
 
@@ -18,6 +20,14 @@ static bool is_selected(const struct mirror_selection *s, const struct acl_bindi
     if (is_cluster) return s->topics.n == 0;
     return acl->resource_type == ACL_RESOURCE_GROUP ? mirror_selects_group(s, acl->resource_name)
                                                     : mirror_selects_topic(s, acl->resource_name);
+}
+
+/* The members of a group are unknown. */
+bool export_deny_may_bind(struct slice denied, struct slice allowed)
+{
+    return !slice_has_prefix(denied, "User:") || !slice_has_prefix(allowed, "User:") ||
+           slice_equal_text(denied, ACL_ANY_USER) || slice_equal_text(allowed, ACL_ANY_USER) ||
+           slice_equal(denied, allowed) || deny_match(denied, allowed) != DENY_UNRELATED;
 }
 
 static bool is_text(struct slice s)
@@ -77,14 +87,36 @@ static json_t *entry_new(const struct acl_binding *acl, uint32_t operations, str
                      slice_equal_text(acl->host, ACL_WILDCARD) ? NULL : string_of(acl->host));
 }
 
+/* The principals of the selected Allows. */
+static live_names allowed_principals(const struct live_cluster *live,
+                                     const struct mirror_selection *selection)
+{
+    live_names principals = { 0 };
+    for (size_t i = 0; i < live->acls.n; i++)
+        if (live->acls.at[i].permission != ACL_PERMISSION_DENY &&
+            is_selected(selection, &live->acls.at[i]))
+            ARRAY_APPEND(&principals, live->acls.at[i].principal);
+    live_names_sort(&principals);
+    return principals;
+}
+
+/* Without such a Deny, the file could grant more than its cluster does. */
+static bool may_limit(const struct acl_binding *acl, const live_names *allowed)
+{
+    for (size_t i = 0; acl->permission == ACL_PERMISSION_DENY && i < allowed->n; i++)
+        if (export_deny_may_bind(acl->principal, allowed->at[i])) return true;
+    return false;
+}
+
 static void keep_addable(struct live_cluster *live, const struct mirror_selection *selection)
 {
+    live_names allowed = allowed_principals(live, selection);
     size_t n = 0;
     for (size_t i = 0; i < live->acls.n; i++) {
         const struct acl_binding *acl = &live->acls.at[i];
         char text[ACL_BINDING_TEXT_SIZE];
         struct err why;
-        if (!is_selected(selection, acl)) continue;
+        if (!is_selected(selection, acl) && !may_limit(acl, &allowed)) continue;
         if (export_can_declare_acl(acl, &why)) {
             live->acls.at[n++] = *acl;
             continue;
@@ -93,6 +125,7 @@ static void keep_addable(struct live_cluster *live, const struct mirror_selectio
         live_cluster_remark(live, DECLARED_ACL, "%s: %s", text, why.text);
     }
     live->acls.n = n;
+    ARRAY_FREE(&allowed);
 }
 
 json_t *export_acls(struct live_cluster *live, const struct mirror_selection *selection)

@@ -91,10 +91,23 @@ static void take_fences(struct live_reading *r, const struct cluster_status_resp
     json_decref(seen);
 }
 
+/* The return would not replace a user that both clusters have created, nor would later revocations. */
+static const char *fence_of_new_user(const struct live_cluster *live, const char *name)
+{
+    const struct live_fence_array *all = &live->fenced_selections;
+    if (declarations_find(&live->set, DECLARED_USER, name) != NULL) return NULL;
+    for (size_t i = 0; i < all->n; i++)
+        if (mirror_patterns_match(&all->at[i].selection.topics, slice_of_text("")) &&
+            all->at[i].selection.topics.n > 0)
+            return all->at[i].owner;
+    return NULL;
+}
+
 const char *live_cluster_fence_of(const struct live_cluster *live, enum declaration_kind kind,
                                   const char *name)
 {
     const struct live_fence_array *topics = &live->fenced_topics, *all = &live->fenced_selections;
+    if (kind == DECLARED_USER) return fence_of_new_user(live, name);
     if (topics->n == 0 || (kind != DECLARED_TOPIC && kind != DECLARED_QUEUE &&
                            kind != DECLARED_SUBSCRIPTION && kind != DECLARED_SCHEMA))
         return NULL;

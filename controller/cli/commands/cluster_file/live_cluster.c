@@ -204,6 +204,7 @@ int live_cluster_read(struct cli *cli, struct live_scope scope, struct live_clus
                               .live = live,
                               .arena = &live->set.arena,
                               .files = scope.files,
+                              .previous = scope.previous,
                               .has_selection = scope.files == NULL || scope.files->owns.n > 0,
                               .queue_groups = json_object() };
     int (*const parts[])(struct live_reading *) = {

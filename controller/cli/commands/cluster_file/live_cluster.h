@@ -29,6 +29,8 @@ struct live_scope {
     /* For a plan: the objects that these name or own, and the topics and queues that their options
      * name. A hidden one is told from an absent one. Mirrors are looked up too. */
     const struct declarations *files;
+    const struct declarations
+        *previous; /* their topics, queues and schemas are read too; may be NULL */
     /* For an export, if `files` is NULL. Without a pattern, every name is included. */
     struct string_array patterns, excludes;
 };
@@ -110,6 +112,8 @@ __attribute__((format(printf, 3, 4))) void
 live_cluster_remark(struct live_cluster *live, enum declaration_kind kind, const char *format, ...);
 /* The value that a new queue has for this option, or NULL if it has none. */
 const char *live_queue_default(const char *option);
+/* The option that stands for this setting of a queue's topic, or NULL. */
+const char *live_queue_option_of(const char *setting);
 
 /* Whether the mirror still follows its source's objects of this kind. */
 bool live_mirror_copies(const struct describe_mirrors_mirror *m, enum declaration_kind kind);
@@ -117,7 +121,8 @@ bool live_mirror_copies(const struct describe_mirrors_mirror *m, enum declaratio
  * Otherwise NULL, as for all other kinds: a mirror tolerates local changes of those. */
 const char *live_cluster_mirror_of(const struct live_cluster *live, enum declaration_kind kind,
                                    const char *name);
-/* The id of the cluster that has taken over this topic, queue or subject, or NULL. */
+/* The id of the cluster that has taken over this topic, queue or subject, or NULL. One that has
+ * taken over all topics also creates the new users. */
 const char *live_cluster_fence_of(const struct live_cluster *live, enum declaration_kind kind,
                                   const char *name);
 

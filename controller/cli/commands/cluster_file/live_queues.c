@@ -1,5 +1,6 @@
 /* Turns the settings of a queue's topic into the options of `queue config`. live_settings.c adds
  * those that its share group holds. */
+#include "common/config/group.h"
 #include "common/config/quantity.h"
 #include "common/config/sqs_queue.h"
 #include "common/config/subscriptions.h"
@@ -19,8 +20,17 @@ static const struct queue_option {
 };
 enum { QUEUE_OPTIONS = sizeof queue_options / sizeof *queue_options };
 
+const char *live_queue_option_of(const char *setting)
+{
+    for (const struct queue_option *o = queue_options; o < queue_options + QUEUE_OPTIONS; o++)
+        if (strcmp(o->setting, setting) == 0) return o->name;
+    return NULL;
+}
+
 const char *live_queue_default(const char *option)
 {
+    static_assert(GROUP_DEAD_LETTER_ATTEMPTS == 5);
+    if (strcmp(option, "max-attempts") == 0) return "5";
     for (const struct queue_option *o = queue_options; o < queue_options + QUEUE_OPTIONS; o++)
         if (strcmp(o->name, option) == 0) return o->preset;
     return NULL;

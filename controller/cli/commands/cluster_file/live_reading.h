@@ -15,8 +15,9 @@ typedef ARRAY_OF(struct slice) live_names;
 struct live_reading {
     struct cli *cli;
     struct live_cluster *live;
-    struct arena *arena;              /* of live->set */
-    const struct declarations *files; /* NULL for an export */
+    struct arena *arena;                 /* of live->set */
+    const struct declarations *files;    /* NULL for an export */
+    const struct declarations *previous; /* may be NULL */
     /* The patterns of an export, or those that the files own. */
     struct mirror_selection selection;
     bool has_selection;

@@ -163,6 +163,8 @@ int live_read_schemas(struct live_reading *r)
     json_t *subjects = json_object();
     for (size_t i = 0; r->files != NULL && i < r->files->of[DECLARED_SCHEMA].n; i++)
         json_object_set_new(subjects, r->files->of[DECLARED_SCHEMA].at[i]->name, json_true());
+    for (size_t i = 0; r->previous != NULL && i < r->previous->of[DECLARED_SCHEMA].n; i++)
+        json_object_set_new(subjects, r->previous->of[DECLARED_SCHEMA].at[i]->name, json_true());
     int result = r->has_selection ? list_subjects(r, subjects) : CLI_DONE;
     if (result == CLI_DONE && r->files == NULL) result = remark_defaults(r);
     for (void *at = json_object_iter(subjects); result == CLI_DONE && at != NULL;

@@ -2,6 +2,7 @@
 #include "common/base/order.h"
 #include "common/config/sqs_queue.h"
 #include "common/config/staging_topic.h"
+#include "controller/cli/client/topic_status.h"
 #include "controller/cli/commands/cluster_file/live_reading.h"
 #include "controller/cli/commands/mirror/mirror_client.h"
 #include "proto/kafka_error.h"
@@ -142,6 +143,23 @@ static void add_names_of(live_names *names, const struct declaration *d)
         add_name(names, slice_of_text(declared_text(&d->options, references[i], "")));
 }
 
+/* A broker lists only the topics that the caller may describe, and the controllers list all. */
+static void add_hidden_names(struct live_reading *r, live_names *names)
+{
+    struct cluster_status_response all;
+    if (!topic_status_of_controllers(r->cli, NULL, &all)) {
+        r->live->unlisted[DECLARED_TOPIC] =
+            "some may be hidden from you; only the controllers list those, which needs Describe on the cluster";
+        return;
+    }
+    for (uint32_t i = 0; i < all.partitions.n; i++) {
+        const struct cluster_status_partition *p = &all.partitions.at[i];
+        if (p->partition == 0 && !p->is_deleting && remote_topic(&r->remote, p->topic) == NULL &&
+            inventory_is_copied(&r->selection, &(struct metadata_topic_result){ .name = p->topic }))
+            ARRAY_APPEND(names, p->topic);
+    }
+}
+
 static live_names names_in_scope(struct live_reading *r)
 {
     static const enum declaration_kind kinds[] = { DECLARED_TOPIC, DECLARED_QUEUE,
@@ -154,6 +172,10 @@ static live_names names_in_scope(struct live_reading *r)
     for (uint32_t i = 0; r->has_selection && i < listed->n; i++)
         if (inventory_is_copied(&r->selection, &listed->at[i]))
             ARRAY_APPEND(&names, listed->at[i].name);
+    for (size_t kind = DECLARED_TOPIC; r->previous != NULL && kind <= DECLARED_QUEUE; kind++)
+        for (size_t i = 0; i < r->previous->of[kind].n; i++)
+            add_name(&names, slice_of_text(r->previous->of[kind].at[i]->name));
+    if (r->files == NULL && r->live->is_flotilla) add_hidden_names(r, &names);
     live_names_sort(&names);
     return names;
 }
@@ -168,7 +190,8 @@ static int find_hidden(struct live_reading *r, const live_names *unlisted)
     if (named == NULL) return cli_fail(r->cli, CLI_TIMED_OUT, "cannot read %s", err.text);
     for (uint32_t i = 0; i < named->topics.n; i++) {
         int16_t code = named->topics.at[i].error_code;
-        if (code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) continue;
+        /* An export need not have a topic that is newer than its listing. */
+        if (code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION || (code == 0 && r->files == NULL)) continue;
         note_unknown(r, named->topics.at[i].name,
                      code == 0 ? "it was created while the cluster was read"
                      : code == KAFKA_TOPIC_AUTHORIZATION_FAILED

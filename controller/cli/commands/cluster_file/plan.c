@@ -74,6 +74,13 @@ void plan_sort(struct plan *plan)
         qsort(plan->steps.at, plan->steps.n, sizeof *plan->steps.at, order_steps);
 }
 
+bool plan_step_has_known_loss(const struct plan_step *step)
+{
+    for (size_t i = 0; i < step->changes.n; i++)
+        if (step->changes.at[i].loss != NULL) return true;
+    return false;
+}
+
 size_t plan_count_blocked(const struct plan *plan)
 {
     size_t n = 0;
@@ -100,10 +107,13 @@ static bool names_change(const char *entry, const struct plan_change *change)
 {
     size_t key_bytes = strlen(change->key);
     if (strncmp(entry, change->key, key_bytes) != 0 || entry[key_bytes] != ' ') return false;
-    const char *from = entry + key_bytes, *to = strstr(from, " to ");
-    return to != NULL &&
-           is_same_value(change->key, slice_of(from, (size_t)(to - from)), change->from) &&
-           is_same_value(change->key, slice_of_text(to + strlen(" to ")), change->to);
+    const char *from = entry + key_bytes;
+    /* A filter can contain that word too. */
+    for (const char *to = from; (to = strstr(to, " to ")) != NULL; to++)
+        if (is_same_value(change->key, slice_of(from, (size_t)(to - from)), change->from) &&
+            is_same_value(change->key, slice_of_text(to + strlen(" to ")), change->to))
+            return true;
+    return false;
 }
 
 bool plan_change_is_accepted(const struct declaration *object, const struct plan_change *change)

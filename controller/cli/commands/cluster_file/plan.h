@@ -41,7 +41,8 @@ enum step_action { STEP_CREATES = '+', STEP_CHANGES = '~', STEP_REMOVES = '-' };
 /* One value that a step replaces, in the words of `accept`. */
 struct plan_change {
     const char *key, *from, *to;
-    bool may_lose; /* the command may ask about it */
+    bool may_lose;    /* the command may ask about it */
+    const char *loss; /* what the comparison already knows that it can lose, or NULL */
 };
 
 struct plan_command {
@@ -104,6 +105,7 @@ __attribute__((format(printf, 4, 5))) void plan_remark(struct plan *plan, enum r
 struct plan_step *plan_add_step(struct plan *plan, struct plan_step step);
 /* By phase, and within one in the order of addition. */
 void plan_sort(struct plan *plan);
+bool plan_step_has_known_loss(const struct plan_step *step);
 size_t plan_count_blocked(const struct plan *plan);
 
 /* Whether the object's `accept` names the change with both values. `object` may be NULL. */

@@ -241,7 +241,11 @@ static int check_batch(struct runner *r, struct plan_step *steps, size_t n,
             cli_fail(r->cli, CLI_TIMED_OUT, "%s", message);
     } else if (is_excused) {
         r->plan->unchecked_n += n;
-        if (state.would_ask) note_outcome(r, steps, false, message, &call);
+        for (; state.would_ask && message != NULL; message = inner_call_next_message(&call)) {
+            struct slice text = slice_of_text(message); /* the denial is not why it would ask */
+            if (slice_take_prefix(&text, "warning: "))
+                ARRAY_APPEND(&steps->notes, arena_text(&r->plan->arena, text));
+        }
     } else if (!is_halved) {
         size_t errors_n = r->plan->remarks[REMARK_ERROR].n;
         note_outcome(r, steps, result != CLI_DONE, message, &call);
@@ -250,7 +254,7 @@ static int check_batch(struct runner *r, struct plan_step *steps, size_t n,
                         steps->line.text);
     }
     inner_call_close(&call);
-    steps->is_blocked = state.would_ask && !steps->is_accepted;
+    steps->is_blocked = (state.would_ask || plan_step_has_known_loss(steps)) && !steps->is_accepted;
     if (!is_halved) return result == CLI_TIMED_OUT ? result : CLI_DONE;
     result = check_batch(r, steps, n / 2, purpose);
     return result != CLI_DONE ? result : check_batch(r, steps + n / 2, n - n / 2, purpose);
@@ -345,7 +349,7 @@ static int read_passwords(struct runner *r)
 static int unblock(struct runner *r)
 {
     size_t blocked_n = plan_count_blocked(r->plan);
-    if (blocked_n > 0 && !confirm_has_terminal(r->cli))
+    if (blocked_n > 0 && (!confirm_has_terminal(r->cli) || args_is_dry_run(r->outer)))
         return cli_fail(r->cli, CLI_FAILED, "nothing was changed, because %zu step%s blocked",
                         blocked_n, blocked_n == 1 ? " is" : "s are");
     for (size_t i = 0; i < r->plan->steps.n; i++) {
@@ -420,8 +424,8 @@ int plan_apply(struct cli *cli, struct plan *plan)
            plan->remarks[REMARK_UNKNOWN].n == 0);
     int failed = read_passwords(&r);
     if (failed == CLI_DONE) failed = unblock(&r);
-    plan->has_begun = failed == CLI_DONE;
-    if (failed == CLI_DONE) failed = run_steps(&r);
+    plan->has_begun = failed == CLI_DONE && !args_is_dry_run(cli->args);
+    if (plan->has_begun) failed = run_steps(&r);
     for (size_t i = 0; i < plan->steps.n; i++) {
         if (r.passwords[i] != NULL) explicit_bzero(r.passwords[i], sizeof *r.passwords[i]);
         free(r.passwords[i]);

@@ -3,6 +3,7 @@
  *
  * 1. plan_check makes the dry run of each step, which tells of errors and of steps that would ask.
  * 2. plan_apply reads every password, asks about each blocked step, and runs the steps in order.
+ *    With --dry-run, it stops before the first step.
  *
  * Nothing has changed until the first step runs. The first failure then ends the run. Nothing is rolled
  * back, because the next plan begins where this one has stopped. */

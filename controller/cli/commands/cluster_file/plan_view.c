@@ -32,6 +32,17 @@ static void put_line(struct text *t, const char *prefix, const char *words)
     text_put(t, "\n");
 }
 
+/* As an item of a YAML list in brackets. */
+static void put_entry(struct text *t, const char *entry)
+{
+    const char *quote = strpbrk(entry, ",[]{}#:'") != NULL ? "'" : "";
+    char *escaped = escape_line(slice_of_text(entry));
+    text_put(t, quote);
+    for (const char *c = escaped; *c != '\0'; c++) text_add(t, "%c%s", *c, *c == '\'' ? "'" : "");
+    text_put(t, quote);
+    free(escaped);
+}
+
 static void put_accept(struct text *t, const struct plan_step *step)
 {
     json_t *missing = plan_step_missing_accepts(step);
@@ -40,10 +51,8 @@ static void put_accept(struct text *t, const struct plan_step *step)
                  declaration_noun(step->object->kind));
         for (size_t i = 0; i < json_array_size(missing); i++) {
             const char *entry = json_string_value(json_array_get(missing, i));
-            const char *quote = strchr(entry, ',') != NULL ? "'" : "";
-            text_add(t, "%s%s", i > 0 ? ", " : "", quote);
-            put_escaped(t, entry);
-            text_put(t, quote);
+            text_put(t, i > 0 ? ", " : "");
+            put_entry(t, entry);
         }
         text_put(t, "]\n");
     }

@@ -383,6 +383,7 @@ static int change(struct cli *cli, struct brokers *b, const json_t *row, const c
         int failed = add_attributes(cli, b, row, attributes);
         if (failed == CLI_DONE) failed = check_target(cli, b, queue_is_fifo(row));
         if (failed != CLI_DONE) return failed;
+        rest.queue = args_positional(args, 0);
         rest.subject = arena_printf(&cli->arena, "queue %s", name);
         if (removes_target) json_object_set_new(attributes, "RedrivePolicy", json_string(""));
     } else if (add_choices(cli, false, attributes) != CLI_DONE) {

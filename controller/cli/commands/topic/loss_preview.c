@@ -2,14 +2,18 @@
 
 #include <inttypes.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
+#include "common/base/order.h"
 #include "common/config/quantity.h"
+#include "common/config/staging_topic.h"
 #include "common/config/topic_role.h"
 #include "controller/cli/client/configs.h"
 #include "controller/cli/client/remote_client.h"
 #include "controller/cli/client/scratch.h"
 #include "controller/cli/client/stakes.h"
 #include "controller/cli/client/topic_status.h"
+#include "controller/cli/commands/topic/setting_loss.h"
 #include "controller/cli/commands/topic/trim_jobs.h"
 #include "controller/cli/format/show.h"
 #include "proto/gen/api.h"
@@ -157,20 +161,12 @@ static const struct topic_option *option_of(const struct incremental_alter_confi
                                                  : topic_option_of_broker(name);
 }
 
-bool loss_preview_concerns(const struct topic_option *option)
-{
-    static const char *const names[] = { "retention.ms",     "retention.bytes",
-                                         "cleanup.policy",   TOPIC_QUEUE_RETENTION,
-                                         TOPIC_QUEUE_PERIOD, "remote.storage.enable" };
-    for (size_t i = 0; option != NULL && i < sizeof names / sizeof *names; i++)
-        if (strcmp(option->name, names[i]) == 0) return true;
-    return false;
-}
-
-static bool concerns_retention(const struct incremental_alter_configs_resource *change)
+static bool may_lose_records(const struct incremental_alter_configs_resource *change)
 {
     for (uint32_t i = 0; i < change->configs.n; i++)
-        if (loss_preview_concerns(option_of(change, i))) return true;
+        if (option_of(change, i) != NULL &&
+            setting_can_lose(SETTING_OF_TOPIC, option_of(change, i)->name))
+            return true;
     return false;
 }
 
@@ -214,15 +210,18 @@ static struct slice value_at(const struct preview *p, enum moment moment, const 
     return slice_of_text(json_is_string(shared) ? json_string_value(shared) : option->preset);
 }
 
-/* NULL if they cannot be read. */
-static const struct describe_configs_result *read_configs(const struct preview *p, int32_t node_id,
-                                                          enum config_resource_type type,
-                                                          const char *name)
+/* The same for a setting that the topic need not list. */
+static const char *text_at(const struct preview *p, enum moment moment, const char *topic,
+                           const char *name, const struct describe_configs_result *now)
 {
-    struct configs_query query = { type, slice_of_text(name), .wants_synonyms = true };
-    struct describe_configs_result_array results;
-    (void)configs_ask(p->brokers, node_id, query, REQUEST_MS, &p->cli->arena, &results, NULL);
-    return results.at != NULL && results.at->error_code == 0 ? results.at : NULL;
+    const struct topic_option *option = topic_option_find(slice_of_text(name));
+    const struct describe_configs_config unlisted = { .value = slice_of_text(option->preset) };
+    const struct describe_configs_config *listed = configs_find(now, name);
+    struct slice value = value_at(p, moment, topic, option, listed != NULL ? listed : &unlisted);
+    struct topic_value parsed;
+    if (topic_value_parse(option, value, &parsed, NULL) == STATUS_OK)
+        value = slice_of_text(parsed.text);
+    return value.n > 0 ? arena_text(&p->cli->arena, value) : "";
 }
 
 static struct topic_config config_at(const struct preview *p, enum moment moment, const char *topic,
@@ -286,10 +285,10 @@ static void warn_of_limit(struct cli *cli, const char *topic, enum quantity_kind
                  topic, limit_text(cli, kind, before), limit_text(cli, kind, after));
 }
 
-static bool has_never_had_records(const struct preview *p, const char *topic)
+bool loss_preview_is_unused(struct cli *cli, struct brokers *b, const char *topic)
 {
     struct offsets o;
-    offsets_see(&o, p->cli, p->brokers, topic, loop_now_ms(&p->cli->loop) + REQUEST_MS);
+    offsets_see(&o, cli, b, topic, loop_now_ms(&cli->loop) + REQUEST_MS);
     o.counts_arrivals = true;
     int64_t end = o.place.partitions_n > 0 ? 0 : -1;
     for (uint32_t i = 0; end == 0 && i < o.place.partitions_n; i++) {
@@ -300,22 +299,43 @@ static bool has_never_had_records(const struct preview *p, const char *topic)
     return end == 0;
 }
 
-static bool warn_of_topic(const struct preview *p, const char *topic)
+/* What the first of the changed settings beside the retention can lose, or NULL. */
+static const char *loss_by_setting(const struct preview *p, const char *topic,
+                                   const struct describe_configs_result *now, bool is_compacted)
+{
+    const char *name, *loss = NULL;
+    json_t *unused;
+    unsigned conditions = is_compacted ? WHILE_COMPACTED : 0;
+    if (text_at(p, AFTER_CHANGE, topic, STAGING_CHECK_MAX, now)[0] != '-')
+        conditions |= WHILE_CHECKS_EXPIRE;
+    json_object_foreach(p->changed, name, unused)
+    {
+        if (loss != NULL) break;
+        loss = setting_loss((struct setting_change){
+            SETTING_OF_TOPIC, name, text_at(p, BEFORE_CHANGE, topic, name, now),
+            text_at(p, AFTER_CHANGE, topic, name, now), conditions });
+    }
+    return loss;
+}
+
+/* Compares the values in force before and after the change. */
+static bool warn_of_topic(const struct preview *p, const char *topic,
+                          const struct describe_configs_result *now)
 {
     struct cli *cli = p->cli;
-    const struct describe_configs_result *now =
-        read_configs(p, BROKERS_IN_TURN, CONFIG_RESOURCE_TOPIC, topic);
-    if (now == NULL) return warn_of_unknown(cli, topic);
+    if (now == NULL || now->error_code != 0) return warn_of_unknown(cli, topic);
     struct topic_config before = config_at(p, BEFORE_CHANGE, topic, now);
     struct topic_config after = config_at(p, AFTER_CHANGE, topic, now);
     const char *uncounted = uncounted_loss(&before, &after);
+    if (uncounted == NULL) uncounted = loss_by_setting(p, topic, now, after.is_compacted);
     struct retention old = retention_of(&before), kept = retention_of(&after);
     kept.ms = if_tighter(kept.ms, old.ms);
     kept.bytes = if_tighter(kept.bytes, old.bytes);
     bool is_tighter = kept.ms >= 0 || kept.bytes >= 0;
     if (!is_tighter && uncounted == NULL) return false;
     /* A plan creates its topics before it changes the defaults that are meant for them. */
-    if (cli->step != NULL && strcmp(p->subject, DEFAULTS) == 0 && has_never_had_records(p, topic))
+    if (cli->step != NULL && strcmp(p->subject, DEFAULTS) == 0 &&
+        loss_preview_is_unused(cli, p->brokers, topic))
         return false;
     if (uncounted != NULL) {
         cli_warn(cli, "in topic %s, this deletes %s", topic, uncounted);
@@ -329,41 +349,37 @@ static bool warn_of_topic(const struct preview *p, const char *topic)
     return true;
 }
 
-/* ---- the cluster's defaults ---- */
-
-static bool is_longer_limit(struct cli *cli, const struct topic_option *option, struct slice before,
-                            struct slice after)
-{
-    bool is_limit =
-        strcmp(option->name, "retention.ms") == 0 || strcmp(option->name, "retention.bytes") == 0;
-    return is_limit && before.n > 0 && after.n > 0 &&
-           if_tighter(strtoll(arena_text(&cli->arena, after), NULL, 10),
-                      strtoll(arena_text(&cli->arena, before), NULL, 10)) < 0;
-}
-
-/* Whether the change is known to cost no topic a record, whatever that topic sets itself. */
-static bool spares_every_topic(const struct preview *p)
+/* Returns how many topics it has warned of, including the `shown` ones before. */
+static size_t warn_of_topics(const struct preview *p, struct string_array topics, size_t shown)
 {
     struct cli *cli = p->cli;
-    struct int32_array ids;
+    struct arena outer = scratch_begin(cli);
+    struct configs_query query = { CONFIG_RESOURCE_TOPIC, .names = topics, .wants_synonyms = true };
+    struct describe_configs_result_array all;
+    (void)configs_ask(p->brokers, BROKERS_IN_TURN, query, REQUEST_MS, &cli->arena, &all, NULL);
+    for (uint32_t i = 0; i < topics.n && shown < TOPICS_SHOWN_MAX; i++) {
+        struct arena batch = scratch_begin(cli);
+        bool is_read = i < all.n && slice_equal(all.at[i].name, topics.at[i]);
+        shown +=
+            warn_of_topic(p, arena_text(&cli->arena, topics.at[i]), is_read ? &all.at[i] : NULL);
+        scratch_end(cli, batch);
+    }
+    scratch_end(cli, outer);
+    return shown;
+}
+
+/* ---- the cluster's defaults ---- */
+
+/* Whether the new defaults cost no topic a record, whatever it has now. A comparison with the old
+ * defaults would not tell, because a mirrored topic has inherited those of its source. */
+static bool spares_every_topic(const struct preview *p)
+{
     const char *name;
-    json_t *unused;
-    if (brokers_all(p->brokers, loop_now_ms(&cli->loop) + REQUEST_MS, &cli->arena, &ids) !=
-        CLI_DONE)
-        return false;
-    const struct describe_configs_result *broker = NULL;
-    for (uint32_t i = 0; broker == NULL && i < ids.n; i++)
-        broker = read_configs(p, ids.at[i], CONFIG_RESOURCE_BROKER,
-                              arena_printf(&cli->arena, "%d", ids.at[i]));
-    json_object_foreach(p->changed, name, unused)
+    json_t *value;
+    json_object_foreach(p->changed, name, value)
     {
-        const struct topic_option *option = topic_option_find(slice_of_text(name));
-        if (!loss_preview_concerns(option)) continue;
-        const struct describe_configs_config *now = configs_find(broker, option->broker_option);
-        if (now == NULL) return false;
-        struct slice before = value_at(p, BEFORE_CHANGE, DEFAULTS, option, now);
-        struct slice after = value_at(p, AFTER_CHANGE, DEFAULTS, option, now);
-        if (!slice_equal(before, after) && !is_longer_limit(cli, option, before, after))
+        const char *after = json_is_string(value) ? json_string_value(value) : "default";
+        if (setting_loss((struct setting_change){ SETTING_OF_TOPIC, name, .after = after }) != NULL)
             return false;
     }
     return true;
@@ -409,17 +425,19 @@ static bool warn_of_all_topics(const struct preview *p)
         return true;
     }
     json_t *listed = json_object();
-    bool has_stopped = false;
-    for (uint32_t i = 0; !has_stopped && i < s.partitions.n; i++) {
+    ARRAY_OF(struct slice) names = { 0 };
+    for (uint32_t i = 0; i < s.partitions.n; i++) {
+        struct slice topic = s.partitions.at[i].topic;
         if (!begins_user_topic(cli, &s.partitions.at[i])) continue;
-        has_stopped = has_shown_enough(cli, shown);
-        struct arena outer = scratch_begin(cli);
-        const char *topic = arena_text(&cli->arena, s.partitions.at[i].topic);
-        json_object_set_new_nocheck(listed, topic, json_null());
-        shown += !has_stopped && warn_of_topic(p, topic);
-        scratch_end(cli, outer);
+        ARRAY_APPEND(&names, topic);
+        json_object_setn_new_nocheck(listed, (const char *)topic.at, topic.n, json_null());
     }
-    shown += !has_stopped && warn_of_hidden_topics(cli, listed);
+    for (size_t i = 0; i < names.n && shown < TOPICS_SHOWN_MAX; i += TOPIC_BATCH_MAX) {
+        uint32_t n = (uint32_t)min_u64(TOPIC_BATCH_MAX, names.n - i);
+        shown = warn_of_topics(p, (struct string_array){ .at = names.at + i, .n = n }, shown);
+    }
+    if (!has_shown_enough(cli, shown)) shown += warn_of_hidden_topics(cli, listed);
+    ARRAY_FREE(&names);
     json_decref(listed);
     return shown > 0;
 }
@@ -427,7 +445,7 @@ static bool warn_of_all_topics(const struct preview *p)
 bool loss_preview_settings(struct cli *cli, const struct incremental_alter_configs_resource *change)
 {
     enum cli_exit exit;
-    if (!concerns_retention(change)) return false;
+    if (!may_lose_records(change)) return false;
     bool is_of_topic = change->type == CONFIG_RESOURCE_TOPIC;
     json_t *planned = cli->step != NULL ? cli->step->planned_settings : NULL;
     struct preview p = { cli, cli_brokers(cli, &exit),
@@ -445,7 +463,10 @@ bool loss_preview_settings(struct cli *cli, const struct incremental_alter_confi
                                           c->value.n > 0 ? arena_text(&cli->arena, c->value) : "")
                                     : json_null());
     }
-    bool may_delete = is_of_topic ? warn_of_topic(&p, p.subject) : warn_of_all_topics(&p);
+    struct slice name = change->name;
+    bool may_delete = is_of_topic
+                          ? warn_of_topics(&p, (struct string_array){ .at = &name, .n = 1 }, 0) > 0
+                          : warn_of_all_topics(&p);
     if (planned != NULL) json_object_set_nocheck(planned, p.subject, p.changed);
     json_decref(p.changed);
     return may_delete;

@@ -4,6 +4,7 @@
 #define FLOTILLA_CLI_LOSS_PREVIEW_H
 
 #include "common/config/topic.h"
+#include "controller/cli/client/brokers.h"
 #include "controller/cli/client/topic_set.h"
 #include "proto/gen/incremental_alter_configs.h"
 
@@ -15,7 +16,7 @@ void loss_preview_deletion(struct cli *cli, const struct topic_set *topics);
  * assumes those that are there. */
 bool loss_preview_settings(struct cli *cli,
                            const struct incremental_alter_configs_resource *change);
-/* Whether some change of this setting can delete records. False for NULL. */
-bool loss_preview_concerns(const struct topic_option *option);
+/* Whether the topic is known never to have had a record. */
+bool loss_preview_is_unused(struct cli *cli, struct brokers *b, const char *topic);
 
 #endif

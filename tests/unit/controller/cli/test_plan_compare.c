@@ -246,9 +246,12 @@ TEST(a_subscription_compares_its_filter_as_json)
     const char *live = LIVE_QUEUE(", subscriptions: {t: {filter: '{\"a\":[1]}'}}");
     EXPECT_PLAN("", .files = "queues: {q: {subscriptions: {t: {filter: '{ \"a\": [ 1 ] }'}}}}",
                 .live = live);
-    EXPECT_PLAN("~ queue subscribe q t --filter '{\"a\":[2]}'  # was {\"a\":[1]}\n", .live = live,
-                .files =
-                    "queues: {q: {subscriptions: {t: {filter: '{\"a\":[2]}', delivery: raw}}}}");
+    EXPECT_PLAN(
+        "! queue subscribe q t --filter '{\"a\":[2]}'  # was {\"a\":[1]}\n"
+        "    the queue can lose later records that no longer match the filter\n"
+        "    to allow that, add to the subscription: accept: ['filter {\"a\":[1]} to {\"a\":[2]}']\n",
+        .live = live,
+        .files = "queues: {q: {subscriptions: {t: {filter: '{\"a\":[2]}', delivery: raw}}}}");
     EXPECT_PLAN("? queue subscribe q t --filter '{}'  # needs --prune\n", .live = live,
                 .files = "queues: {q: {subscriptions: {t: {}}}}");
 }
@@ -343,7 +346,7 @@ TEST(prune_deletes_only_acls_whose_resource_lies_wholly_within_owns)
         "because it names you\n"
         "? User:b keeps Allows that are in no file, on resources that the files do not own: "
         "Allow User:b Read on Topic literal:* from *; Allow User:b Read on Topic "
-        "prefixed:shop from *; Allow User:b Read on Group prefixed:jobs from *\n",
+        "prefixed:shop from *; Allow User:b Read on Group prefixed:jobs from *; flotilla acl list has 1 more\n",
         .files = "owns: [shop.*, jobs]", .prunes = true, .caller = "User:ci",
         .acls = PLAN_ACLS(PLAN_ACL(ALLOW, "User:a", WRITE, TOPIC, LITERAL, "shop.x"),
                           PLAN_ACL(ALLOW, "User:a", READ, TOPIC, LITERAL, "shop.x"),
@@ -411,8 +414,8 @@ TEST(a_deny_leaves_only_if_that_is_declared_and_uncovers_no_foreign_allow)
     EXPECT_PLAN(deletion, .files = allowing, .previous = "acls: [" PII_DENY "}]", .acls = acls);
     EXPECT_PLAN(
         "x the files have dropped 'Deny User:ann All on Topic literal:crm.pii from *', which "
-        "stays because it limits 'Allow User:* Read on Topic literal:* from *', and that is in "
-        "no file. Declare one of them with absent: true, or the Deny again\n",
+        "stays because it may limit 'Allow User:* Read on Topic literal:* from *', and that is in "
+        "no file. Declare the Deny again, or with absent: true\n",
         .files = "acls: []", .previous = "acls: [" PII_DENY "}]", .acls = acls);
     EXPECT_PLAN(deletion, .files = "acls: [" PII_DENY ", absent: true}]", .acls = acls);
     EXPECT_PLAN("", .files = "acls: []", .previous = "acls: [" PII_DENY ", absent: true}]",
@@ -432,6 +435,8 @@ TEST(prune_keeps_what_pipelines_need_and_what_no_file_can_declare)
         "principal may check the files with flotilla diff\n"
         "? 'Allow User:x ClusterAction on Topic literal:t from *' is in no file, and stays because no "
         "file can declare it\n"
+        "? User:ci keeps Allows that are in no file, on resources that the files do not own: "
+        "Allow User:ci Alter on Cluster literal:kafka-cluster from *\n"
         "? User:plan keeps Allows that are in no file, on resources that the files do not own: "
         "Allow User:plan Describe on Cluster literal:kafka-cluster from *\n",
         .files = "owns: [t]", .prunes = true,
@@ -476,6 +481,68 @@ TEST(a_dropped_audit_mode_or_subscription_is_a_mismatch)
                 "messages, so add to the queue: accept: [subscription t to none]\n",
                 .files = "queues: {q: {}}", .previous = "queues: {q: {subscriptions: {t: {}}}}",
                 .live = LIVE_QUEUE(", subscriptions: {t: {}}"));
+}
+
+TEST(a_dropped_deny_stays_while_its_principal_has_any_undeclared_allow)
+{
+    EXPECT_PLAN(
+        "x the files have dropped 'Deny User:ann All on Topic literal:crm.pii from *', which stays "
+        "because it may limit 'Allow User:ann Write on Topic literal:later from *', and that is in "
+        "no file. Declare the Deny again, or with absent: true\n",
+        .files = "acls: []", .previous = "acls: [" PII_DENY "}]",
+        .acls = PLAN_ACLS(PLAN_ACL(DENY, "User:ann", ALL, TOPIC, LITERAL, "crm.pii"),
+                          PLAN_ACL(ALLOW, "User:bob", READ, TOPIC, LITERAL, "crm.pii"),
+                          PLAN_ACL(ALLOW, "User:ann", WRITE, TOPIC, LITERAL, "later")));
+}
+
+TEST(no_exemption_from_prune_keeps_what_the_previous_files_declared)
+{
+    EXPECT_PLAN("~ queue config q --max-attempts 5  # was 1\n",
+                .files = "queues: {q: {dead-letters: d}}",
+                .previous = "queues: {q: {dead-letters: d, max-attempts: 1}}",
+                .live = LIVE_QUEUE(", dead-letters: d, max-attempts: 1"));
+#define MADE_QUEUE                                                                                 \
+    ", config: {flotilla.queue.group: g, flotilla.queue.period.ms: 1h, max.message.bytes: 99}"
+    const char *live = LIVE_TOPIC("q", MADE_QUEUE) LIVE_QUEUE("");
+    const char *files = "topics: {q: {config: {flotilla.queue.group: g}}}";
+    const char *removal =
+        "- topic config q --unset flotilla.queue.period.ms --unset max.message.bytes  # "
+        "flotilla.queue.period.ms was 1h, max.message.bytes was 99\n";
+    EXPECT_PLAN(removal, .files = files, .live = live, .previous = LIVE_TOPIC("q", MADE_QUEUE));
+    EXPECT_PLAN(removal, .files = files, .live = live, .prunes = true);
+    EXPECT_PLAN(
+        "~ group config g --set errors.deadletterqueue.copy.record.enable=true  # was false\n",
+        .files = "groups: {g: {config: {errors.deadletterqueue.topic.name: d}}}",
+        .previous = "groups: {g: {config: {errors.deadletterqueue.copy.record.enable: false}}}",
+        .live = "groups: {g: {config: {errors.deadletterqueue.topic.name: d, "
+                "errors.deadletterqueue.copy.record.enable: false}}}");
+}
+
+TEST(what_is_dropped_and_stays_in_force_is_a_mismatch)
+{
+    const char *feed = LIVE_QUEUE(", subscriptions: {t: {}}"),
+               *ann = "users: {ann: {password-env: A}}";
+    EXPECT_PLAN(
+        "x the files have dropped queue q, whose subscription to t goes on. Its removal can lose "
+        "messages, so declare the queue with accept: [subscription t to none], or run flotilla "
+        "queue delete q\n? queue q is in no file, and stays\n",
+        .files = "{}", .previous = feed, .live = feed);
+    EXPECT_PLAN(
+        "x the files have dropped the password of user ann, which stays in force because deleting "
+        "the user needs --delete-users\n",
+        .files = "{}", .previous = ann, .live = "users: {ann: {}}");
+    EXPECT_PLAN(
+        "x the files have dropped the password of user ann, which stays in force because they still "
+        "name the user. Remove the user from them, which deletes it and keeps its ACLs, or "
+        "declare a password\n",
+        .files = "users: {ann: {}}", .previous = ann, .live = "users: {ann: {}}",
+        .deletes_users = true);
+    EXPECT_PLAN(
+        "x the files have dropped compatibility of schema s, which stays in force because its removal "
+        "also resets settings that are in no file. Declare those, or use --prune\n"
+        "? schema config s --reset  # needs --prune\n",
+        .files = "schemas: {s: {}}", .previous = "schemas: {s: {compatibility: NONE}}",
+        .live = "schemas: {s: {compatibility: NONE, normalize: true}}");
 }
 
 TEST(prune_deletes_only_the_quotas_of_the_files_users)
