@@ -76,6 +76,14 @@ def test_growth_is_blocked_while_a_group_is_hidden(secure, users, file, user, co
     secure.flotilla("diff", path)
 
 
+def test_a_hidden_group_without_internal_topics_blocks_no_growth(tmp_path, file):
+    with SecureCluster(tmp_path / "cluster", settings=SMALL) as cluster:
+        cluster.flotilla("apply", file(ACCESS.replace("hr-app-sums-changelog", "hr.other")), "--wait")
+        cluster.flotilla("produce", "hr.salaries", stdin="a\n")
+        cluster.flotilla("consume", "hr.salaries", "--group", "hr-app")
+        cluster.flotilla("diff", file("topics: {shop.in: {partitions: 2}}"), "--certs", cluster.issue_user("reviewer"))
+
+
 def test_grow_does_not_call_a_filtered_list_of_groups_complete(secure, users):
     assert secure.ask("topic", "grow", "shop.in", 2, "--dry-run", *users["team"])["may_stop_groups"]
 
@@ -151,6 +159,21 @@ def test_a_running_share_group_loses_no_records_without_accept(shared_cluster, f
     entries = done.stdout.partition("add to the group: ")[2].splitlines()[0]
     shared_cluster.flotilla("apply", groups(f"{entries}, {after}"), "--prune")
     shared_cluster.flotilla("apply", groups(before), "--prune")
+
+
+@pytest.mark.parametrize("reader", ["worker", "feed"])
+def test_a_topics_first_own_retention_needs_accept_if_it_has_jobs(shared_cluster, file, reader):
+    topic = f"spared-{reader}"
+    shared_cluster.flotilla("apply", file(f"topics: {{{topic}: {{}}}}\nqueues: {{{topic}-queue: {{}}}}"), "--wait")
+    shared_cluster.flotilla("produce", topic, stdin="job\n")
+    path = file(f"topics: {{{topic}: {{config: {{retention.ms: 30d}}}}}}")
+    shared_cluster.flotilla("diff", path)
+    if reader == "worker":
+        shared_cluster.flotilla("consume", topic, "--share", topic, "--count", 1)
+    else:
+        shared_cluster.flotilla("queue", "subscribe", f"{topic}-queue", topic)
+    done = shared_cluster.run("apply", path)
+    assert done.returncode == FAILED and "accept: [retention.ms default to 30d]" in done.stdout
 
 
 def test_the_printed_entry_accepts_a_narrower_filter(shared_cluster, file):

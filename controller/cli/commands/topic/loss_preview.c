@@ -318,6 +318,34 @@ static const char *loss_by_setting(const struct preview *p, const char *topic,
     return loss;
 }
 
+static bool sets_own_retention(const struct preview *p, enum moment moment, const char *topic,
+                               const struct describe_configs_result *now)
+{
+    static const char *const names[] = { "retention.ms", TOPIC_QUEUE_RETENTION };
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        const json_t *changed =
+            changed_value(p, moment, topic, topic_option_find(slice_of_text(names[i])));
+        const struct describe_configs_config *c = configs_find(now, names[i]);
+        if (changed != NULL ? json_is_string(changed) : c != NULL && c->source == SOURCE_TOPIC)
+            return true;
+    }
+    return false;
+}
+
+/* A default retention.ms spares unfinished jobs, and a topic's own one does not, however long it is. */
+static bool exposes_jobs(const struct preview *p, const char *topic,
+                         const struct describe_configs_result *now)
+{
+    struct offsets o;
+    if (sets_own_retention(p, BEFORE_CHANGE, topic, now) ||
+        !sets_own_retention(p, AFTER_CHANGE, topic, now))
+        return false;
+    offsets_see(&o, p->cli, p->brokers, topic, loop_now_ms(&p->cli->loop) + REQUEST_MS);
+    bool has_jobs = trim_jobs_may_exist(&o);
+    offsets_close(&o);
+    return has_jobs;
+}
+
 /* Compares the values in force before and after the change. */
 static bool warn_of_topic(const struct preview *p, const char *topic,
                           const struct describe_configs_result *now)
@@ -328,6 +356,10 @@ static bool warn_of_topic(const struct preview *p, const char *topic,
     struct topic_config after = config_at(p, AFTER_CHANGE, topic, now);
     const char *uncounted = uncounted_loss(&before, &after);
     if (uncounted == NULL) uncounted = loss_by_setting(p, topic, now, after.is_compacted);
+    if (uncounted == NULL && !after.has_queue_retention && topic_config_expiry_ms(&after) >= 0 &&
+        exposes_jobs(p, topic, now))
+        uncounted =
+            "the expired jobs of share groups and subscriptions, which a default retention keeps";
     struct retention old = retention_of(&before), kept = retention_of(&after);
     kept.ms = if_tighter(kept.ms, old.ms);
     kept.bytes = if_tighter(kept.bytes, old.bytes);

@@ -13,5 +13,7 @@ struct trim {
 /* Warns of each group that would lose some. It never fails, because a trim must work while the
  * coordinators do not. For a queue, it also warns if it finds no group or may have missed one. */
 void trim_jobs_warn(const struct offsets *o, const struct trim *trims, uint32_t n);
+/* False if no share group or subscription is known to read the topic, and none can have been missed. */
+bool trim_jobs_may_exist(const struct offsets *o);
 
 #endif
