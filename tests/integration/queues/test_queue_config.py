@@ -49,8 +49,14 @@ def test_a_share_group_is_changed_and_looked_at_like_a_queue(cluster):
     assert settings(cluster, "mailers")[:2] == ("dlq.mail", 2)
     assert list(peek(cluster, "mailers", "waiting")) == ["mail0", "mail1"]
     assert cluster.run("queue", "config", "mailers", "--retention", "1d").returncode == 2
+    cluster.flotilla("queue", "config", "mailers", "--max-attempts", 1)
     cluster.flotilla("queue", "config", "mailers", "--no-dead-letters")
-    assert settings(cluster, "mailers")[0] is None
+    assert settings(cluster, "mailers")[:2] == (None, None)
+    refused = cluster.run("queue", "config", "mailers", "--max-attempts", 1)
+    assert refused.returncode == 2 and "needs --dead-letters" in refused.stderr
+    work = ("consume", "mail", "--share", "mailers", "--follow", "--count", 2)
+    cluster.flotilla(*work, "--ack", "release")
+    assert sorted(cluster.flotilla(*work).split()) == ["mail0", "mail1"]
 
 
 def test_peek_names_the_topics_of_a_group_that_reads_several(cluster):

@@ -396,6 +396,9 @@ static int change(struct cli *cli, struct brokers *b, const json_t *row, const c
     } else {
         rest.dead_letters = args_text(args, "dead-letters", NULL);
         rest.attempts = args_number(args, "max-attempts", 0);
+        if (rest.attempts > 0 && rest.dead_letters == NULL &&
+            tree_text(row, "dead_letter_queue") == NULL)
+            return cli_fail(cli, CLI_USAGE, "--max-attempts needs --dead-letters");
         if (args_number(args, "visibility-timeout", -1) == 0)
             return cli_fail(cli, CLI_USAGE,
                             "the --visibility-timeout of a share group cannot be 0");
