@@ -116,7 +116,7 @@ bool status_add_remote(struct controller *c, struct arena *a,
     enum { FINDINGS_PER_NODE_MAX = 3 + BROKER_BUCKET_PROBLEMS_MAX };
     /* Tiering can only be turned on with a bucket. If a broker still has one, it is reported below. */
     bool has_no_bucket = c->node.bucket == NULL && c->broker_buckets.brokers.n == 0;
-    if (has_no_bucket && !query_has_tiered_topics(metadata_group_store(c->metadata))) return true;
+    if (has_no_bucket && !query_tiering_is_in_force(metadata_group_store(c->metadata))) return true;
     struct remote_bucket_report own = bucket_report(c->node.bucket);
     struct findings f = { a, &status->remote_findings, NODE_ROLE_CONTROLLER,
                           .node_id = c->config->node_id };

@@ -32,6 +32,8 @@ bool query_topic_definition(struct store *s, struct arena *arena, struct uuid to
 int64_t query_topic_deleted_ms(struct store *s, struct uuid topic_id);
 /* By a topic's own setting or by the cluster's default. */
 bool query_has_tiered_topics(struct store *s);
+/* Likewise, but a default does not count where a setting overrides it. */
+bool query_tiering_is_in_force(struct store *s);
 
 /* ---- for apply.c and apply_topics.c ---- */
 

@@ -249,10 +249,14 @@ def test_reload_names_an_option_that_needs_a_restart(cluster):
 
 
 def test_reload_appoints_and_demotes_a_super_user(cluster):
+    path = cluster["broker1"].config
+    original = path.read_text()
     with cluster.wire("broker1", certs=cluster.issue_user("root")) as root:
-        with configured(cluster, "broker1", "super_users: [User:root]"):
-            eventually("it may describe the topic", lambda: describe_topic(root) == 0, 60)
-        assert describe_topic(root) == TOPIC_AUTHORIZATION_FAILED
+        for text, error in ((original.replace("super_users: [", "super_users: [User:root, "), 0),
+                            (original, TOPIC_AUTHORIZATION_FAILED)):
+            path.write_text(text)
+            cluster.reload("broker1")
+            eventually(f"it gets error {error}", lambda error=error: describe_topic(root) == error, 60)
 
 
 def test_reload_applies_allow_and_deny_principals_but_no_laxer_mode(cluster):
