@@ -30,6 +30,7 @@
 #include "controller/api/registry_route.h"
 #include "controller/api/remote_agreement.h"
 #include "controller/api/replaced_certificates.h"
+#include "controller/api/subscription_sweeper.h"
 #include "controller/context/peers.h"
 #include "controller/notify/alerter.h"
 #include "controller/reconcile/broker_rules.h"
@@ -198,6 +199,7 @@ static void on_leading(void *owner, uint32_t term)
     if (!c->is_stopping) backup_monitor_lead(c->backups);
     if (!c->is_stopping) history_collector_lead(c->history_collector);
     quorum_lead(c->quorum);
+    subscription_sweeper_poke(c->subscription_sweeper);
     use_access(c);
     replaced_certificates_review(c);
     controller_update_peers(c);
@@ -266,6 +268,7 @@ static void on_changed(void *owner)
     remote_purger_poke(c->remote_purger);
     cluster_restore_on_change(c->restore);
     quorum_poke(c->quorum);
+    subscription_sweeper_poke(c->subscription_sweeper);
     waits_look(c);
     watches_look(c);
     controller_update_peers(c);
@@ -391,6 +394,7 @@ static void open_parts(struct controller *c)
                                                                  .sessions = c->sessions,
                                                                  .reconciler = c->reconciler });
     c->registry = schema_registry_new(c->env, &c->node, c->metadata);
+    c->subscription_sweeper = subscription_sweeper_new(c);
     c->registry_router = registry_router_new(c);
     c->mirroring = mirroring_new(&(struct mirroring_opts){
         .env = c->env,
@@ -698,6 +702,7 @@ void controller_free(struct controller *c)
     env_defer_cancel(&c->peers);
     peer_access_stop(c);
     page_scrub_free(c->page_scrub);
+    subscription_sweeper_free(c->subscription_sweeper);
     mirroring_free(c->mirroring);
     registry_router_free(c->registry_router);
     schema_registry_free(c->registry);

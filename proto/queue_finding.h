@@ -21,6 +21,10 @@ enum queue_finding_kind {
     QUEUE_FINDING_FULL_OF_RETRIES = 9,
     /* The topic keeps `records` beyond its inherited retention.ms, because they are unfinished. */
     QUEUE_FINDING_OVERDUE = 10,
+    /* Of a feed group: its topic was deleted before up to `records` were forwarded; -1: unknown. */
+    QUEUE_FINDING_FEED_DELETED = 11,
+    /* Likewise: its body filter has passed over `records`. The controller only stores it. */
+    QUEUE_FINDING_FEED_UNREADABLE = 12,
     QUEUE_FINDING_KINDS
 };
 

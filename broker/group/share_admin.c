@@ -188,9 +188,9 @@ enum kafka_error share_group_open_queue(struct desk *d, struct share_offsets_cha
     if (error != KAFKA_NONE) return error;
     const struct cluster_topic *t = cluster_topic_by_name(cluster_of(g), c->items->topic);
     if (t == NULL || cluster_partition(t, c->items->partition) == NULL || g->deletions > 0 ||
-        !share_topics_check(&g->topics, cluster_of(g)) || names_deleting_topic(g, c))
+        !share_topics_check(&g->topics, cluster_of(g)) ||
+        (names_deleting_topic(g, c) && !is_feed_group(g->id)))
         return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
-    if (is_feed_group(g->id)) share_feed_add_topic(g, t);
     share_topics_open_queue(&g->topics, cluster_of(g), t, c->items->partition);
     share_group_use_topic(g, t);
     store_and_await(g, c);

@@ -51,13 +51,13 @@ static struct share_call call_of(const struct share_calls_opts *opts, const stru
     call.state_epoch = opts->topics->state_epoch;
     if (t->is_deleting) {
         call.action = SHARE_ACTION_DELETE;
-        /* The leader must not apply the old filter to the state of a later subscription. */
+        /* The leader can then tell a later subscription from the one that has ended. */
         if (is_feed_group(opts->group_id)) call.metadata_version = opts->metadata_version;
         return call;
     }
-    if (slot->start_offset == SHARE_START_QUEUE || slot->start_offset == SHARE_START_FEED) {
+    if (slot->start_offset == SHARE_START_QUEUE) {
         call.action = SHARE_ACTION_INITIALIZE;
-        call.start_offset = slot->start_offset == SHARE_START_FEED ? START_LATEST : START_EARLIEST;
+        call.start_offset = START_EARLIEST;
         return call;
     }
     call.action = slot->start_offset == SHARE_START_UNLESS_KNOWN ? SHARE_ACTION_INITIALIZE

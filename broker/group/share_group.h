@@ -83,9 +83,6 @@ enum kafka_error share_group_copy_offsets(struct desk *d, struct share_offsets_c
 /* Creates the state of a queue, also while the group has members, and waits for the one item's
  * partition. Existing state stays, and cannot be deleted while the topic is the group's queue. */
 enum kafka_error share_group_open_queue(struct desk *d, struct share_offsets_change *c);
-/* For a feed group, and the topic of the one item. They do what proto/feed_request.h says. */
-enum kafka_error share_feed_open(struct desk *d, struct share_offsets_change *c);
-enum kafka_error share_feed_close(struct desk *d, struct share_offsets_change *c);
 /* Whether the feed group's queue is a mirror's copy. Only that mirror may then change the group. */
 bool share_feed_is_mirrored(const struct cluster *c, struct slice group_id);
 enum drill_outcome { DRILL_UNDONE, DRILL_KEPT };

@@ -85,7 +85,5 @@ void share_group_renew_sessions(struct share_group *g);
 void share_group_store_and_await(struct share_group *g, struct share_wait *w);
 /* share_feed.c: initializes added partitions, and deletes the state of ended subscriptions. */
 void share_feed_sweep(struct share_group *g);
-/* Gives a feed group a start in each partition that lacks one. The topic's state must not be being deleted. */
-void share_feed_add_topic(struct share_group *g, const struct cluster_topic *t);
 
 #endif

@@ -133,6 +133,10 @@ static bool said_hello_as(const struct request *r, enum process_role role)
 
 static bool is_authorized(struct broker *b, const struct request *r)
 {
+    bool is_controller =
+        said_hello_as(r, PROCESS_CONTROLLER) && is_controller_address(b, &r->caller->ip);
+    /* It asks where a change of a subscription begins. */
+    if (is_controller && r->row->key == API_LIST_OFFSETS) return true;
     switch (r->row->api_class) {
     case API_DATA:
     case API_METADATA_READ:
@@ -140,7 +144,7 @@ static bool is_authorized(struct broker *b, const struct request *r)
         return r->listener == LISTENER_KAFKA || said_hello_as(r, PROCESS_BROKER);
     case API_CONTROLLER:
         if (r->row->key == API_GET_CACHED_METADATA && said_hello_as(r, PROCESS_BROKER)) return true;
-        return said_hello_as(r, PROCESS_CONTROLLER) && is_controller_address(b, &r->caller->ip);
+        return is_controller;
     case API_INTER_BROKER: /* broker_check_hello decides about a Hello */
         return r->row->handle == node_handle_hello || said_hello_as(r, PROCESS_BROKER);
     }

@@ -31,11 +31,9 @@ bool cluster_queue_is_fed_elsewhere(const struct cluster_topic *queue)
 const struct subscription *cluster_subscription(const struct cluster_topic *queue,
                                                 const char *topic, struct arena *a)
 {
-    struct subscriptions all;
-    struct err ignored;
-    if (subscriptions_parse(cluster_subscriptions_text(queue), a, &all, &ignored) != STATUS_OK)
-        return NULL;
-    return subscriptions_find(&all, slice_of_text(topic));
+    struct subscription_periods all =
+        subscriptions_periods(cluster_subscriptions_text(queue), slice_of_text(topic), a);
+    return all.n > 0 ? &all.at[all.n - 1] : NULL;
 }
 
 const struct cluster_topic *cluster_queue_of_feed(const struct cluster *c, struct slice group_id)

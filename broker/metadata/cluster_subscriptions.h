@@ -8,11 +8,13 @@
 #include "broker/metadata/topic_index.h"
 #include "common/config/subscriptions.h"
 
-/* The active queues that subscribe to the topic, in no order. */
+/* The active queues that subscribe to the topic, in no order. Here and below, a subscription that has
+ * ended counts until its backlog is forwarded. */
 struct topic_matches cluster_subscribers_of(const struct cluster *c, const char *topic);
 /* The value of the queue's setting. Null if it has none, or if `queue` is NULL. */
 struct slice cluster_subscriptions_text(const struct cluster_topic *queue);
-/* NULL if the queue has no such subscription, or this version cannot parse it. `queue` may be NULL. */
+/* Its last period. NULL if the queue has no such subscription, or this version cannot parse it.
+ * `queue` may be NULL. */
 const struct subscription *cluster_subscription(const struct cluster_topic *queue,
                                                 const char *topic, struct arena *a);
 

@@ -36,13 +36,18 @@ struct feed_plan {
     struct uuid topic_id;
     struct feed_route {
         struct uuid queue_id;
-        struct slice queue, group_id, topic_arn;
-        struct slice target;      /* the queue, or with a delay its staging topic */
-        struct slice from, until; /* as in struct subscription */
-        const struct message_filter *filter, *earlier_filter;
+        struct slice queue, group_id;
+        struct slice target; /* the queue, or with a delay its staging topic */
+        struct feed_period {
+            struct subscription bounds; /* only `from`, `stable` and `until` */
+            const struct message_filter *filter;
+            struct slice topic_arn;
+            bool is_raw;
+        } *periods; /* in the order of time */
+        size_t periods_n;
         enum forward_wait
-            fault; /* unless it is NONE, nothing is forwarded and `filter` may be NULL */
-        bool is_raw, is_fifo_queue;
+            fault; /* unless it is NONE, nothing is forwarded and a filter may be NULL */
+        bool is_fifo_queue;
         bool is_fed_elsewhere;
         int64_t delay_ms;
     } *routes; /* by queue_id */
@@ -71,9 +76,9 @@ struct feed_match {
 /* Applies the filters of several subscriptions to the committed records of about 1 MiB of the log. */
 struct feed_scan {
     struct feed_scan_row {
-        const struct message_filter *filter;         /* of `plan` */
-        const struct message_filter *earlier_filter; /* for the records below until_offset */
-        int64_t first_offset, until_offset;
+        const struct message_filter *filter; /* of `plan` */
+        int64_t first_offset, limit_offset;  /* it wants the records between them */
+        int64_t plain_offset;                /* below it, only those of transactions */
         size_t matches_max;
         void *owner; /* the job ignores it */
         /* The result: all matches in [first_offset, end_offset). That range is empty if the scan has

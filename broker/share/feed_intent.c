@@ -11,7 +11,6 @@
 #include "broker/sqs/sns_delivery.h"
 #include "common/base/order.h"
 #include "common/config/staging_topic.h"
-#include "proto/feed_request.h"
 
 static bool decode_context(struct slice encoded, struct feed_intent *out)
 {
@@ -191,33 +190,38 @@ uint64_t feed_first_needed_offset(const void *state)
     return feed_first_unforwarded_offset(sp);
 }
 
-/* ---- progress, for clients ---- */
+/* ---- progress, for the controller ---- */
 
-/* Without a subscription or state, it has nothing left to forward. */
-static int64_t progress_of(const struct cluster *cluster, const struct partition *p,
-                           struct slice name)
+static struct list_offsets_feed progress_of(const struct partition *p,
+                                            const struct cluster_topic *queue)
 {
     const struct share_partition *sp = partition_extension(p, EXTENSION_SHARE);
-    const struct cluster_topic *queue = cluster_topic_by_name(cluster, name);
-    char text[LIMIT_TOPIC_NAME + sizeof FEED_GROUP_SUFFIX];
-    if (!topic_name_is_valid(name) || (queue != NULL && cluster_queue_is_fed_elsewhere(queue)))
-        return INT64_MAX;
-    snprintf(text, sizeof text, "%.*s" FEED_GROUP_SUFFIX, (int)name.n, (const char *)name.at);
-    struct slice group = slice_of_text(text);
-    const struct share_group_state *g = sp != NULL ? share_state_find(&sp->state, group) : NULL;
-    if (g != NULL) return feed_start_offset(g);
-    return cluster_has_feed(cluster, group, slice_of_text(partition_spec(p)->topic)) ? 0
-                                                                                     : INT64_MAX;
+    char group[LIMIT_TOPIC_NAME + sizeof FEED_GROUP_SUFFIX];
+    snprintf(group, sizeof group, "%s" FEED_GROUP_SUFFIX, queue->name);
+    const struct share_group_state *g =
+        sp != NULL ? share_state_find(&sp->state, slice_of_text(group)) : NULL;
+    int64_t log_start_offset = (int64_t)partition_next_log_start(p);
+    return (struct list_offsets_feed){
+        .queue_id = queue->topic_id,
+        .offset = max_i64(g != NULL ? feed_start_offset(g) : 0, log_start_offset),
+        .has_state = g != NULL,
+        .is_fed_elsewhere = cluster_queue_is_fed_elsewhere(queue),
+    };
 }
 
-int64_t share_feed_progress(const struct cluster *cluster, const struct partition *p,
-                            struct slice queue)
+bool share_feed_progress(const struct cluster *cluster, const struct partition *p,
+                         struct uuid queue_id, struct arena *a, struct list_offsets_feed_array *out)
 {
-    int64_t offset = (int64_t)partition_high_watermark(p);
-    if (!slice_equal_text(queue, FEED_ALL_QUEUES))
-        return min_i64(offset, progress_of(cluster, p, queue));
     struct topic_matches all = cluster_subscribers_of(cluster, partition_spec(p)->topic);
-    for (size_t i = 0; i < all.n; i++)
-        offset = min_i64(offset, progress_of(cluster, p, slice_of_text(all.at[i]->name)));
-    return offset;
+    ARRAY_OF(struct list_offsets_feed) behind = { 0 };
+    for (size_t i = 0; i < all.n; i++) {
+        if (!uuid_is_zero(queue_id) && !uuid_equal(all.at[i]->topic_id, queue_id)) continue;
+        struct list_offsets_feed feed = progress_of(p, all.at[i]);
+        if (!feed.has_state || feed.offset < (int64_t)partition_high_watermark(p))
+            ARRAY_APPEND(&behind, feed);
+    }
+    bool fits = list_offsets_feed_array_init(out, a, (uint32_t)behind.n);
+    for (size_t i = 0; fits && i < behind.n; i++) out->at[i] = behind.at[i];
+    ARRAY_FREE(&behind);
+    return fits;
 }

@@ -32,6 +32,17 @@ static struct slice topic_arn_of(const struct subscription *s, struct arena *a)
                                       (int)name.n, (const char *)s->topic.at));
 }
 
+static struct feed_period period_of(const struct subscription *s, struct arena *a)
+{
+    struct feed_period period = { .filter = compile(s->filter, s->filters_body, a),
+                                  .topic_arn = topic_arn_of(s, a),
+                                  .is_raw = !s->has_envelope };
+    if (s->from.n > 0) period.bounds.from = arena_slice(a, s->from);
+    if (s->stable.n > 0) period.bounds.stable = arena_slice(a, s->stable);
+    if (s->until.n > 0) period.bounds.until = arena_slice(a, s->until);
+    return period;
+}
+
 static struct feed_route route_of(const struct cluster_topic *topic,
                                   const struct cluster_topic *queue, struct arena *a)
 {
@@ -50,19 +61,16 @@ static struct feed_route route_of(const struct cluster_topic *topic,
                        : route.queue;
     struct arena scratch;
     arena_init(&scratch, SIZE_MAX); /* in proportion to the setting */
-    const struct subscription *s = cluster_subscription(queue, topic->name, &scratch);
-    if (s != NULL) {
-        route.is_raw = !s->has_envelope;
-        if (s->from.n > 0) route.from = arena_slice(a, s->from);
-        if (s->until.n > 0) route.until = arena_slice(a, s->until);
-        route.topic_arn = topic_arn_of(s, a);
-        route.filter = compile(s->filter, s->filters_body, a);
-        route.earlier_filter =
-            s->until.n > 0 ? compile(s->earlier_filter, s->earlier_filters_body, a) : route.filter;
+    struct subscription_periods all = subscriptions_periods(cluster_subscriptions_text(queue),
+                                                            slice_of_text(topic->name), &scratch);
+    route.periods = arena_array(a, all.n, sizeof *route.periods);
+    route.periods_n = all.n;
+    if (all.n == 0) route.fault = FORWARD_WAIT_FILTER_INVALID;
+    for (size_t i = 0; i < all.n; i++) {
+        route.periods[i] = period_of(&all.at[i], a);
+        if (route.periods[i].filter == NULL) route.fault = FORWARD_WAIT_FILTER_INVALID;
     }
     arena_close(&scratch);
-    if (route.filter == NULL || route.earlier_filter == NULL)
-        route.fault = FORWARD_WAIT_FILTER_INVALID;
     if (!has_valid_ends(topic, queue)) route.fault = FORWARD_WAIT_SUBSCRIPTION_INVALID;
     return route;
 }

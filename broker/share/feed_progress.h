@@ -1,4 +1,4 @@
-/* How far the subscriptions of a topic have come in one partition (proto/feed_request.h).
+/* How far the subscriptions of a topic have come in one partition (controller/api/feed_survey.h).
  *
  * Used only on the event loop, at the partition's leader. */
 #ifndef FLOTILLA_BROKER_SHARE_FEED_PROGRESS_H
@@ -6,10 +6,12 @@
 
 #include "broker/metadata/cluster.h"
 #include "broker/partition/partition.h"
+#include "proto/gen/list_offsets.h"
 
-/* Every matching record below the result is in that queue, or with FEED_ALL_QUEUES in every subscribed
- * one. It is at most the high watermark. */
-int64_t share_feed_progress(const struct cluster *cluster, const struct partition *p,
-                            struct slice queue);
+/* Lists the subscriptions that are behind the high watermark or have no state: of one queue, or with a
+ * zero id of all. Returns false if the arena is full. */
+bool share_feed_progress(const struct cluster *cluster, const struct partition *p,
+                         struct uuid queue_id, struct arena *a,
+                         struct list_offsets_feed_array *out);
 
 #endif

@@ -26,6 +26,12 @@ enum {
 
 enum opening { OPENING_NEEDED, OPENING_CALLING, OPENING_DONE };
 
+/* A period of a subscription in this partition. The offsets are as in struct feed_scan_row. */
+struct stretch {
+    const struct feed_period *period; /* NULL: the subscription has ended */
+    int64_t first_offset, plain_offset, limit_offset;
+};
+
 struct subscriber {
     struct feed *feed;
     const struct feed_route *route;
@@ -36,6 +42,10 @@ struct subscriber {
     /* The submitted intents end at submitted_offset, and `matches` has all from there to scanned_offset. */
     int64_t submitted_offset, scanned_offset;
     ARRAY_OF(struct feed_match) matches;
+    struct stretch stretch; /* at scanned_offset; all zeros if it is unknown */
+    /* A failover or a forced recovery can leave the log shorter than it was at Subscribe. The period
+     * with this `from` then begins at the end that the leader has found. */
+    int64_t lost_from_offset, found_end_offset;
     struct feed_scan_row *row; /* while a scan runs */
     bool is_sending;
     bool has_failed_scan; /* so no other subscription depends on its next one */
@@ -80,6 +90,63 @@ static void forget_progress(struct subscriber *s)
     ARRAY_FREE(&s->matches);
     s->generation = -1;
     s->is_sending = false;
+}
+
+/* ---- periods ---- */
+
+static int32_t partition_of(const struct subscriber *s)
+{
+    return partition_spec(s->feed->owner->partition)->id.partition;
+}
+
+/* The period that has the offset, or else the next one. */
+static struct stretch stretch_at(const struct subscriber *s, int64_t offset)
+{
+    int32_t partition = partition_of(s);
+    struct stretch after_all = { 0 };
+    for (size_t i = 0; i < s->route->periods_n; i++) {
+        const struct subscription *bounds = &s->route->periods[i].bounds;
+        struct stretch x = { &s->route->periods[i], subscription_first_offset(bounds, partition),
+                             subscription_offset(bounds->from, partition), INT64_MAX };
+        if (bounds->until.n > 0) x.limit_offset = subscription_offset(bounds->until, partition);
+        if (x.plain_offset == s->lost_from_offset) x.plain_offset = s->found_end_offset;
+        x.first_offset = min_i64(x.first_offset, x.plain_offset);
+        if (max_i64(offset, x.first_offset) < x.limit_offset) return x;
+        after_all.first_offset = x.limit_offset;
+    }
+    return after_all;
+}
+
+/* An ended subscription stays at its end, because this leader may not know of the next one yet. */
+static void enter_period(struct subscriber *s, const struct partition_facts *facts)
+{
+    s->scanned_offset = max_i64(s->scanned_offset, (int64_t)facts->log_start_offset);
+    if (s->scanned_offset >= s->stretch.limit_offset) s->stretch = stretch_at(s, s->scanned_offset);
+    s->scanned_offset = max_i64(s->scanned_offset,
+                                min_i64(s->stretch.first_offset, (int64_t)facts->high_watermark));
+}
+
+/* One intent has one form of delivery, so its matches are of one period. A match that was found before
+ * this leader knew of the subscription's end goes with the last. */
+static const struct feed_period *period_of_matches(const struct subscriber *s)
+{
+    const struct feed_route *route = s->route;
+    const struct feed_period *period =
+        route->periods_n > 1 ? stretch_at(s, s->matches.at[0].offset).period : NULL;
+    return period != NULL ? period : &route->periods[route->periods_n - 1];
+}
+
+static void begin_generation(struct subscriber *s, const struct share_group_state *g,
+                             int64_t high_watermark)
+{
+    const struct feed_period *last = &s->route->periods[s->route->periods_n - 1];
+    int64_t from = subscription_offset(last->bounds.from, partition_of(s));
+    forget_progress(s);
+    s->generation = g->generation;
+    s->submitted_offset = s->scanned_offset = feed_start_offset(g);
+    s->stretch = (struct stretch){ 0 };
+    s->lost_from_offset = from > high_watermark ? from : -1;
+    s->found_end_offset = high_watermark;
 }
 
 /* ---- step 1 ---- */
@@ -131,18 +198,8 @@ static const struct share_group_state *prepare(struct subscriber *s,
         open_group(s);
         return NULL;
     }
-    if (s->generation != g->generation) {
-        forget_progress(s);
-        s->generation = g->generation;
-        s->submitted_offset = feed_start_offset(g);
-        /* A failover or a forced recovery can leave the log shorter than it was at Subscribe. */
-        int64_t from = min_i64(subscription_offset(s->route->from,
-                                                   partition_spec(sp->partition)->id.partition),
-                               (int64_t)facts->high_watermark);
-        s->scanned_offset = max_i64(s->submitted_offset, from);
-    }
-    if (s->row == NULL)
-        s->scanned_offset = max_i64(s->scanned_offset, (int64_t)facts->log_start_offset);
+    if (s->generation != g->generation) begin_generation(s, g, (int64_t)facts->high_watermark);
+    if (s->row == NULL) enter_period(s, facts);
     return g;
 }
 
@@ -178,8 +235,11 @@ static void on_scanned(struct feed_scan *scan, void *feed)
 static bool wants_scan(const struct subscriber *s, int64_t end_offset)
 {
     struct feed *f = s->feed;
-    if (s->group == NULL || s->row != NULL || s->scanned_offset >= end_offset ||
-        s->matches.n > items_max(f) / 2 || !is_due(f, s->scan_at_ms))
+    if (s->group == NULL || s->row != NULL ||
+        s->scanned_offset >= min_i64(end_offset, s->stretch.limit_offset) ||
+        s->matches.n > items_max(f) / 2 ||
+        (s->matches.n > 0 && period_of_matches(s) != s->stretch.period) ||
+        !is_due(f, s->scan_at_ms))
         return false;
     for (size_t i = 0; i < SCANS_MAX; i++)
         if (f->scans[i] != NULL && !f->is_retry[i] && !s->has_failed_scan &&
@@ -206,7 +266,6 @@ static bool start_scan(struct feed *f, size_t slot, int64_t end_offset)
             foremost = s;
     }
     if (foremost == NULL) return false;
-    int32_t partition = partition_spec(f->owner->partition)->id.partition;
     struct feed_scan *scan = feed_scan_new(f->plan);
     scan->first_offset = foremost->scanned_offset;
     for (size_t i = 0; i < f->plan->n; i++) {
@@ -214,10 +273,10 @@ static bool start_scan(struct feed *f, size_t slot, int64_t end_offset)
         if (!may_share_scan(s, foremost) || !wants_scan(s, end_offset)) continue;
         s->row = &scan->rows[scan->n++];
         *s->row =
-            (struct feed_scan_row){ .filter = s->route->filter,
-                                    .earlier_filter = s->route->earlier_filter,
+            (struct feed_scan_row){ .filter = s->stretch.period->filter,
                                     .first_offset = s->scanned_offset,
-                                    .until_offset = subscription_offset(s->route->until, partition),
+                                    .limit_offset = min_i64(end_offset, s->stretch.limit_offset),
+                                    .plain_offset = s->stretch.plain_offset,
                                     .matches_max = items_max(f) - s->matches.n,
                                     .owner = s };
         scan->first_offset = min_i64(scan->first_offset, s->scanned_offset);
@@ -233,6 +292,7 @@ static bool start_scan(struct feed *f, size_t slot, int64_t end_offset)
 static struct buf *encode_context(const struct subscriber *s)
 {
     const struct topic_role *role = &partition_spec(s->feed->owner->partition)->config.role;
+    const struct feed_period *period = period_of_matches(s);
     struct feed_intent context = {
         .format = FEED_FORMAT,
         .group_id = s->route->group_id,
@@ -242,10 +302,10 @@ static struct buf *encode_context(const struct subscriber *s)
         .queue_id = s->route->queue_id,
         .metadata_version = cluster_version(opts_of(s->feed)->cluster),
         .delay_ms = s->route->delay_ms,
-        .is_raw = s->route->is_raw,
+        .is_raw = period->is_raw,
         .is_fifo_topic = role->kind == TOPIC_SNS && role->deduplicates,
         .is_fifo_queue = s->route->is_fifo_queue,
-        .topic_arn = s->route->topic_arn,
+        .topic_arn = period->topic_arn,
     };
     struct writer w;
     writer_init(&w, NULL);
@@ -399,7 +459,8 @@ static void subscriber_free(struct subscriber *take_s)
     free(take_s);
 }
 
-/* A subscription that stays keeps its progress, so a new filter applies from its next scan on. */
+/* A subscription that stays keeps its progress, so a change applies from its next scan on. The
+ * controller responds to the change only afterwards. */
 static void change_plan(struct feed *f, struct feed_plan *take_plan)
 {
     struct subscriber **kept = (struct subscriber **)calloc(take_plan->n, sizeof *kept);
@@ -415,7 +476,9 @@ static void change_plan(struct feed *f, struct feed_plan *take_plan)
     for (size_t i = 0; i < take_plan->n; i++) {
         if (kept[i] == NULL) kept[i] = subscriber_new(f);
         kept[i]->route = &take_plan->routes[i];
+        kept[i]->stretch = (struct stretch){ 0 };
     }
+    f->advance_at_ms = 0; /* the controller may be waiting for the end of a period */
     free((void *)f->subscribers);
     feed_plan_unref(f->plan);
     f->subscribers = kept;

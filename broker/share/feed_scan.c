@@ -47,6 +47,7 @@ void feed_scan_cancel(struct feed_scan *scan)
 struct walk {
     struct feed_scan *scan;
     size_t open_rows, opened_bytes;
+    bool is_transactional; /* the batch */
 };
 
 /* `r` is NULL if no filter can read the record. Every queue then learns of it. */
@@ -57,8 +58,13 @@ static void offer(struct walk *w, const struct record *r, struct feed_match matc
     arena_init(&arena, SIZE_MAX); /* in proportion to the record */
     for (struct feed_scan_row *row = w->scan->rows; row < w->scan->rows + w->scan->n; row++) {
         if (row->end_offset != ROW_OPEN || match.offset < row->first_offset) continue;
-        const struct message_filter *filter =
-            match.offset < row->until_offset ? row->earlier_filter : row->filter;
+        if (match.offset >= row->limit_offset) {
+            row->end_offset = row->limit_offset;
+            w->open_rows--;
+            continue;
+        }
+        if (match.offset < row->plain_offset && !w->is_transactional) continue;
+        const struct message_filter *filter = row->filter;
         if (r != NULL && !message_filter_is_empty(filter)) {
             if (input == NULL) input = sns_delivery_filter_input(r, &arena);
             if (!message_filter_can_read(filter, input) && row->unreadable++ == 0)
@@ -82,6 +88,7 @@ static int64_t scan_batch(struct walk *w, struct slice bytes, int64_t next)
     struct record_iterator it = { .status = record_batch_view(bytes, &b) };
     ASSERT(it.status == STATUS_OK); /* the log has checked it */
     int64_t end_offset = record_batch_offset_end(&b);
+    w->is_transactional = (b.attributes & BATCH_TRANSACTIONAL) != 0;
     it.status = decompress(record_batch_codec(&b), b.records, DECOMPRESS_BYTES_MAX, &plain);
     if (it.status == STATUS_NO_MEMORY) return next;
     w->opened_bytes += it.status == STATUS_OK ? plain.bytes.n : OPENED_BYTES_ENOUGH;
@@ -125,7 +132,8 @@ static void scan_work(struct env_job *job)
     for (size_t i = 0; i < s->n; i++) s->rows[i].end_offset = ROW_OPEN;
     int64_t end_offset = scan_chunk(&(struct walk){ s, .open_rows = s->n }, s->chunk);
     for (struct feed_scan_row *row = s->rows; row < s->rows + s->n; row++)
-        if (row->end_offset == ROW_OPEN) row->end_offset = max_i64(row->first_offset, end_offset);
+        if (row->end_offset == ROW_OPEN)
+            row->end_offset = max_i64(row->first_offset, min_i64(end_offset, row->limit_offset));
 }
 
 static void on_scanned(struct env_job *job)
@@ -172,7 +180,8 @@ void feed_scan_start(struct feed_scan *take_scan, struct share_partition *sp,
     struct feed_scan *s = take_scan;
     ASSERT(s->n > 0 && s->n <= s->plan->n);
     for (struct feed_scan_row *row = s->rows; row < s->rows + s->n; row++) {
-        ASSERT(row->first_offset >= s->first_offset && row->matches_max > 0);
+        ASSERT(row->first_offset >= s->first_offset && row->first_offset < row->limit_offset &&
+               row->matches_max > 0);
         row->end_offset = row->first_offset;
     }
     s->on_done = on_done;

@@ -355,15 +355,33 @@ static void start_behind_history(struct served_call *c)
     }
 }
 
-/* A new subscription gets the open transactions, which may commit after it has begun. One that has lost
- * its state to a concurrent deletion resumes there, and does not get the whole log again. */
+/* The log start also serves, because the leader forwards nothing below the subscription's periods. */
 static int64_t start_of_feed(const struct served_call *c)
 {
-    const struct share_partition *sp = partition_extension_attach(c->partition, EXTENSION_SHARE);
-    struct partition_facts facts;
-    partition_facts(c->partition, &facts);
-    if (c->request.start_offset == START_LATEST) return (int64_t)facts.last_stable_offset;
-    return max_i64(share_state_deleted_offset(&sp->state, c->request.group_id), 0);
+    const struct partition_spec *spec = partition_spec(c->partition);
+    const struct cluster_topic *queue =
+        cluster_queue_of_feed(c->service->opts.cluster, c->request.group_id);
+    struct arena scratch;
+    arena_init(&scratch, SIZE_MAX); /* in proportion to the setting */
+    struct subscription_periods all = subscriptions_periods(cluster_subscriptions_text(queue),
+                                                            slice_of_text(spec->topic), &scratch);
+    int64_t offset = all.n > 0 ? subscription_first_offset(all.at, spec->id.partition) : 0;
+    arena_close(&scratch);
+    return offset;
+}
+
+/* The queue has subscribed again since the coordinator decided to delete the state. Without it, the
+ * records that were forwarded since would be repeated. The coordinator will take its decision back. */
+static bool is_feed_in_use(const struct served_call *c)
+{
+    const struct cluster *cluster = c->service->opts.cluster;
+    const struct share_partition *sp = partition_extension(c->partition, EXTENSION_SHARE);
+    struct slice group = c->request.group_id;
+    if (sp == NULL || !is_feed_group(group) || partition_check_writable(c->partition) != STATUS_OK)
+        return false;
+    return cluster_version(cluster) < sp->state.metadata_version ||
+           (cluster_has_feed(cluster, group, slice_of_text(partition_spec(c->partition)->topic)) &&
+            !cluster_queue_is_fed_elsewhere(cluster_queue_of_feed(cluster, group)));
 }
 
 static void serve_replacement(struct served_call *c)
@@ -371,6 +389,8 @@ static void serve_replacement(struct served_call *c)
     int64_t timestamp_ms = c->request.start_timestamp_ms;
     if (c->request.state_epoch < 0) {
         call_end(c, KAFKA_INVALID_REQUEST);
+    } else if (c->request.action == SHARE_ACTION_DELETE && is_feed_in_use(c)) {
+        call_end(c, LEADER_REPLY_RETRY);
     } else if (c->request.action == SHARE_ACTION_INITIALIZE &&
                share_is_queue_group(c->partition, c->request.group_id)) {
         replace_state(c,

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "broker/metadata/cluster_subscriptions.h"
 #include "broker/share/share_impl.h"
 
 enum { LOSS_LISTED_MS = 24 * 3600 * 1000 };
@@ -30,7 +31,15 @@ void share_findings_note_expired(const struct share_partition *sp, struct slice 
                                  uint64_t records)
 {
     const struct partition_spec *spec = partition_spec(sp->partition);
-    if (records == 0 || !partition_starts_by_retention(sp->partition)) return;
+    if (records == 0) return;
+    /* The application that trims a topic knows its own readers, but not the subscriptions. */
+    bool is_loss =
+        is_feed_group(group_id)
+            ? cluster_has_feed(sp->service->opts.cluster, group_id, slice_of_text(spec->topic)) &&
+                  (partition_starts_by_retention(sp->partition) ||
+                   partition_check_writable(sp->partition) == STATUS_OK)
+            : partition_starts_by_retention(sp->partition);
+    if (!is_loss) return;
     struct share_loss key = { .topic_id = spec->id.topic_id };
     group_id_label(group_id, key.group);
     TRACE_WARN(
@@ -242,4 +251,5 @@ void share_findings_report(struct share_service *s, struct arena *a,
     if (env_now_ms(s->opts.env) >= s->scan.next_ms) scan_partitions(s);
     (void)queue_findings_add_all(out, a, &s->scan.findings);
     for (size_t i = 0; i < QUEUE_FINDINGS_PER_KIND; i++) report_loss(s, &s->losses.at[i], a, out);
+    subscription_findings_count(s, a, out);
 }

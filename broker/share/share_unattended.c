@@ -311,8 +311,9 @@ static void add_late_subscription(const struct unattended_queue *q, struct probl
     remedy_run(ps, &(struct remedy_command){ "look for a full queue, stalled forwarding or an open "
                                              "transaction",
                                              .name = "cluster status" });
-    remedy_run(ps, &(struct remedy_command){ "if the queue no longer needs the topic, unsubscribe",
-                                             "queue unsubscribe", .operands = { queue, topic } });
+    remedy_run(ps, &(struct remedy_command){ "if the queue needs neither the topic nor its backlog",
+                                             "queue unsubscribe", .operands = { queue, topic },
+                                             .options = { "--drop-backlog" }, .is_lossy = true });
     remedy_raise_limit(ps, group, q->wait.waited_ms, q->limit_max_ms);
 }
 

@@ -92,6 +92,25 @@ static void add_unreadable(const struct share_service *s, const struct unreadabl
         queue, topic);
 }
 
+void subscription_findings_count(const struct share_service *s, struct arena *a,
+                                 struct queue_finding_array *out)
+{
+    for (const struct unreadable_body *u = s->unreadable.at;
+         u < s->unreadable.at + UNREADABLE_BODIES_KEPT; u++) {
+        if (u->listed_until_ms <= env_now_ms(s->opts.env)) continue;
+        const struct cluster_topic *t = cluster_topic_by_id(s->opts.cluster, u->topic_id),
+                                   *q = cluster_topic_by_id(s->opts.cluster, u->queue_id);
+        if (t == NULL || q == NULL) continue;
+        char group[LIMIT_TOPIC_NAME + sizeof FEED_GROUP_SUFFIX];
+        snprintf(group, sizeof group, "%s" FEED_GROUP_SUFFIX, q->name);
+        (void)queue_findings_add(out, a,
+                                 &(struct queue_finding){ .kind = QUEUE_FINDING_FEED_UNREADABLE,
+                                                          .topic = slice_of_text(t->name),
+                                                          .group_id = slice_of_text(group),
+                                                          .records = (int64_t)u->records });
+    }
+}
+
 /* ---- stalls ---- */
 
 struct stall_report {
@@ -145,9 +164,9 @@ static void remedy_stall(struct problems *ps, const char *queue, const char *top
         remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE,
                    "repair that cause, and the subscription continues by itself");
     }
-    remedy_run(ps, &(struct remedy_command){ "if the queue no longer needs the topic, unsubscribe",
+    remedy_run(ps, &(struct remedy_command){ "if the queue needs neither the topic nor its backlog",
                                              "queue unsubscribe", .operands = { queue, topic },
-                                             .is_lossy = true });
+                                             .options = { "--drop-backlog" }, .is_lossy = true });
 }
 
 static void add_stall(void *report, const char *target, enum forward_wait why)

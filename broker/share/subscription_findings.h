@@ -8,8 +8,10 @@
 #include "common/base/slice.h"
 #include "common/base/uuid.h"
 
+struct arena;
 struct partition;
 struct problems;
+struct queue_finding_array;
 struct share_partition;
 struct share_service;
 
@@ -32,6 +34,9 @@ void subscription_findings_note_unreadable(struct share_partition *sp, struct sl
                                            uint64_t records, int64_t first_offset);
 /* For a heartbeat. */
 void subscription_findings_add(struct share_service *s, struct problems *ps);
+/* Also for a heartbeat: the numbers of unreadable records, which the controller stores. */
+void subscription_findings_count(const struct share_service *s, struct arena *a,
+                                 struct queue_finding_array *out);
 /* Those of one feed group in a led partition. Any other group has none. */
 void subscription_findings_describe(struct share_service *s, const struct partition *p,
                                     struct slice group_id, struct problems *ps);

@@ -39,9 +39,8 @@ bool sns_set_topic(struct sqs_request *r, struct slice name);
 const char *sns_topic_arn(struct sqs_request *r, struct slice kafka_name);
 bool sns_fail_unsupported(struct sqs_error *e, const char *feature, const char *parameter);
 
-/* Waits until the queue, or with NULL every subscribed one, has what was published so far. It fails if
- * a subscription is stalled. */
-bool sns_await_forwarding(struct sqs_request *r, const char *queue);
+/* Precedes a success that rests on the absence of something, which this broker's metadata may just lack. */
+bool sns_catch_up(struct sqs_request *r);
 
 /* One page of a listing in the order of its keys. */
 enum { SNS_PAGE_MAX = 100 };

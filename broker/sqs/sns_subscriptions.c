@@ -3,14 +3,9 @@
  * 1. Ask the controllers whether the subscription exists. This broker's metadata may still show one that has
  *    ended, and a client that trusted it would lose messages. If it exists, compare the attributes and respond.
  *    This request changes nothing, except that the caller replaces an owner who has lost its permissions.
- * 2. Let the controllers check the new subscription without storing it.
- * 3. Open the queue's feed at the topic's end, unless it is open.
- * 4. Store the subscription, with the topic's present end. The feed may be left over from an earlier one.
+ * 2. Otherwise store it.
  *
- * After a failure in step 4 the feed stays open, because a concurrent request may need it. The coordinator
- * closes it later. Unsubscribe undoes step 4 and then step 3. It first waits until the queue has what was
- * published before, as does a change of the filter. */
-#include <inttypes.h>
+ * The controllers choose the offset from which a change applies (controller/api/subscription_bounds.h). */
 #include <stdio.h>
 
 #include "broker/metadata/cluster_subscriptions.h"
@@ -19,7 +14,6 @@
 #include "broker/sqs/sqs_text.h"
 #include "common/config/subscriptions.h"
 #include "common/filter/message_filter.h"
-#include "proto/feed_request.h"
 
 #define RAW "RawMessageDelivery"
 #define FILTER "FilterPolicy"
@@ -35,7 +29,7 @@ struct subject {
     struct subscription shown;
 
     struct subscription_change change;
-    enum sqs_change_mode mode;
+    enum sqs_change_mode mode; /* of plan_probe */
     bool is_topic_crowded; /* it is near its limit, of which the metadata may lack the latest few */
     const char *reason_prefix; /* of an error in an attribute */
 };
@@ -196,87 +190,7 @@ static bool parse_attribute(struct sqs_request *r, struct subject *x, const char
     return sns_fail(&r->error, "AttributeName");
 }
 
-/* ---- progress ---- */
-
-static bool plan_offset(struct sqs_request *r, void *query)
-{
-    sqs_call_list_offset(r, query);
-    return true;
-}
-
-static bool read_offset(struct sqs_request *r, struct sqs_offset_query query, int64_t *out)
-{
-    if (!sqs_call_run(r, plan_offset, &query) || !sqs_call_check_all(r)) return false;
-    *out = sqs_call_offset(r->calls);
-    return true;
-}
-
-/* The offsets that a feed has yet to pass. */
-struct backlog {
-    int64_t first_offset, end_offset;
-};
-
-/* Waits until the feed has passed the present end of the topic, or is stalled. */
-static bool await_feed(struct sqs_request *r, const char *queue, struct backlog *out)
-{
-    enum { POLL_MS = 20, WAIT_MS_MAX = 20000 }; /* SDKs give up after 30 s */
-    uint64_t began_ms = exchange_now_ms(r->exchange), moved_ms = began_ms;
-    struct sqs_offset_query progress = { .feed_queue = queue != NULL ? queue : FEED_ALL_QUEUES };
-    *out = (struct backlog){ 0 };
-    if (r->queue.is_mirrored) return true;
-    if (!read_offset(r, (struct sqs_offset_query){ 0 }, &out->end_offset)) return false;
-    for (int64_t previous = -1;; previous = out->first_offset) {
-        if (!read_offset(r, progress, &out->first_offset)) return false;
-        uint64_t now_ms = exchange_now_ms(r->exchange);
-        if (out->first_offset != previous) moved_ms = now_ms;
-        if (out->first_offset >= out->end_offset || now_ms - moved_ms > FEED_STALLED_MS ||
-            now_ms - began_ms > WAIT_MS_MAX)
-            return true;
-        if (!sqs_request_sleep(r, POLL_MS)) return false;
-    }
-}
-
-/* SDKs repeat a request after this error. */
-static bool check_backlog(struct sqs_request *r, const char *queue, struct backlog left)
-{
-    return left.first_offset >= left.end_offset ||
-           sqs_fail(
-               &r->error, SQS_UNAVAILABLE,
-               "Nothing was changed, because up to %" PRId64
-               " published messages have not reached %s yet. `flotilla cluster status` names the cause. To give them up, run `flotilla queue unsubscribe %s %s --drop-backlog`.",
-               left.end_offset - left.first_offset,
-               queue != NULL ? "the queue" : "a subscribed queue", queue != NULL ? queue : "QUEUE",
-               r->name);
-}
-
-bool sns_await_forwarding(struct sqs_request *r, const char *queue)
-{
-    struct backlog left;
-    return await_feed(r, queue, &left) && check_backlog(r, queue, left);
-}
-
-/* A backlog keeps its filter. The setting has room for only one earlier filter, and for no earlier envelope. */
-static bool prepare_new_content(struct sqs_request *r, struct subject *x)
-{
-    struct backlog left;
-    if (!await_feed(r, x->queue, &left)) return false;
-    x->change.named |= SUBSCRIPTION_UNTIL;
-    if (left.first_offset >= left.end_offset) return true;
-    x->change.to.until = slice_of_text(arena_printf(&r->arena, "%" PRId64, left.end_offset));
-    if ((x->change.named & SUBSCRIPTION_ENVELOPE) == 0)
-        left.end_offset = subscription_offset(x->shown.until, 0);
-    return check_backlog(r, x->queue, left);
-}
-
 /* ---- changes ---- */
-
-static bool authorize_feed(struct sqs_request *r, const struct subject *x)
-{
-    const char *group = arena_printf(&r->arena, "%s" FEED_GROUP_SUFFIX, x->queue);
-    return exchange_may(r->exchange, ACL_OP_READ, ACL_RESOURCE_GROUP, slice_of_text(group)) ||
-           sqs_fail(&r->error, SQS_ACCESS_DENIED, "%s needs the Read permission on group '%s'.",
-                    r->exchange->operation, group);
-}
 
 static bool plan_change(struct sqs_request *r, void *arg)
 {
@@ -289,8 +203,8 @@ static bool plan_change(struct sqs_request *r, void *arg)
     if (strlen(item) > LIMIT_LONG_SETTING_BYTES)
         return sns_fail(&r->error, "%sThe subscriptions of a queue can have at most %d bytes",
                         x->reason_prefix, LIMIT_LONG_SETTING_BYTES);
-    sqs_call_change_subscriptions(r, x->queue, TOPIC_LIST_APPEND, item, x->mode);
-    return authorize_feed(r, x);
+    sqs_call_change_subscriptions(r, x->queue, TOPIC_LIST_APPEND, item, SQS_CHANGE_FOR_REAL);
+    return true;
 }
 
 static bool fail_no_queue(struct sqs_request *r, const struct subject *x)
@@ -319,21 +233,11 @@ static bool check_change(struct sqs_request *r, const struct subject *x)
     }
 }
 
-static bool change(struct sqs_request *r, struct subject *x, enum sqs_change_mode mode)
+static bool change(struct sqs_request *r, struct subject *x)
 {
-    x->mode = mode;
-    return sqs_call_run(r, plan_change, x) && check_change(r, x);
-}
-
-/* The leader then applies the change to every later message. That wait fails if a concurrent request has
- * changed the subscription again. */
-static void await_leader(struct sqs_request *r, const struct subject *x)
-{
-    int64_t ignored;
-    struct sqs_offset_query query = { .feed_queue = x->queue,
-                                      .feed_change =
-                                          subscription_change_text(&x->change, &r->arena) };
-    if (!read_offset(r, query, &ignored)) r->error.code = SQS_OK;
+    if (!sqs_call_run(r, plan_change, x) || !check_change(r, x)) return false;
+    await(r, x, shows_change);
+    return true;
 }
 
 bool sns_set_subscription_attributes(struct sqs_request *r)
@@ -342,17 +246,9 @@ bool sns_set_subscription_attributes(struct sqs_request *r)
     struct slice name = sns_parameter(r->in, "AttributeName");
     if (!find(r, &x)) return false;
     if (!x.is_shown) return fail_missing(r);
-    if (!parse_attribute(r, &x, name.n > 0 ? (const char *)name.at : "",
-                         sns_parameter(r->in, "AttributeValue")))
-        return false;
-    bool is_content = (x.change.named & SUBSCRIPTION_CONTENT) != 0;
-    if (is_content && !shows_change(&x) &&
-        (!change(r, &x, SQS_CHANGE_TRIAL) || !prepare_new_content(r, &x)))
-        return false;
-    if (!change(r, &x, SQS_CHANGE_FOR_REAL)) return false;
-    if (is_content) await_leader(r, &x);
-    await(r, &x, shows_change);
-    return true;
+    return parse_attribute(r, &x, name.n > 0 ? (const char *)name.at : "",
+                           sns_parameter(r->in, "AttributeValue")) &&
+           change(r, &x);
 }
 
 /* Asks the controllers whether the subscription exists. They check the permissions on the two topics. */
@@ -363,7 +259,7 @@ static bool plan_probe(struct sqs_request *r, void *arg)
                                                  .must_exist = true };
     sqs_call_change_subscriptions(r, x->queue, TOPIC_LIST_APPEND,
                                   subscription_change_text(&nothing, &r->arena), x->mode);
-    return authorize_feed(r, x);
+    return true;
 }
 
 struct queue_search {
@@ -407,27 +303,19 @@ static bool find_unshown(struct sqs_request *r, struct subject *x)
 static bool plan_removal(struct sqs_request *r, void *arg)
 {
     const struct subject *x = arg;
-    sqs_call_change_subscriptions(r, x->queue, TOPIC_LIST_SUBTRACT, r->name, x->mode);
-    return authorize_feed(r, x);
-}
-
-static bool remove_setting(struct sqs_request *r, struct subject *x, enum sqs_change_mode mode)
-{
-    x->mode = mode;
-    return sqs_call_run_unchecked(r, plan_removal, x) &&
-           (r->calls->error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION || sqs_call_check_all(r));
+    sqs_call_change_subscriptions(r, x->queue, TOPIC_LIST_SUBTRACT, r->name, SQS_CHANGE_FOR_REAL);
+    return true;
 }
 
 bool sns_unsubscribe(struct sqs_request *r)
 {
     struct subject x = { 0 };
-    if (!find(r, &x) || (!x.is_shown && !find_unshown(r, &x))) return false;
+    if (!find(r, &x) || (!x.is_shown && (!sns_catch_up(r) || !find_unshown(r, &x)))) return false;
     if (!x.is_shown) return true;
-    if (!remove_setting(r, &x, SQS_CHANGE_TRIAL) || !sns_await_forwarding(r, x.queue) ||
-        !remove_setting(r, &x, SQS_CHANGE_FOR_REAL))
+    if (!sqs_call_run_unchecked(r, plan_removal, &x) ||
+        (r->calls->error != KAFKA_UNKNOWN_TOPIC_OR_PARTITION && !sqs_call_check_all(r)))
         return false;
     await(r, &x, shows_none);
-    sqs_admin_close_feeds(r, x.queue, r->name);
     return true;
 }
 
@@ -492,28 +380,10 @@ static bool compare(struct sqs_request *r, struct subject *x)
                     "Attributes Reason: Subscription already exists with different attributes");
 }
 
-static bool plan_opening(struct sqs_request *r, void *arg)
-{
-    const struct subject *x = arg;
-    sqs_call_feed(r, x->queue, slice_of_text(r->name), FEED_OFFSET_OPEN);
-    return true;
-}
-
-/* Steps 2 to 4. */
 static bool create(struct sqs_request *r, struct subject *x)
 {
-    int64_t from = 0;
     x->change.named |= SUBSCRIPTION_ENVELOPE | SUBSCRIPTION_TOPIC_ARN | SUBSCRIPTION_QUEUE_ARN;
-    if (!change(r, x, SQS_CHANGE_TRIAL) || !sqs_call_run(r, plan_opening, x) ||
-        !sqs_call_check_all(r) ||
-        !read_offset(r, (struct sqs_offset_query){ .is_read_committed = true }, &from))
-        return false;
-    x->change.to.from = slice_of_text(arena_printf(&r->arena, "%" PRId64, from));
-    x->change.named |= SUBSCRIPTION_FROM;
-    if (!change(r, x, SQS_CHANGE_FOR_REAL)) return false;
-    x->change.named &= ~(unsigned)SUBSCRIPTION_FROM; /* that of a concurrent request may have won */
-    await(r, x, shows_change);
-    return true;
+    return change(r, x);
 }
 
 static struct slice topic_arn_of(struct sqs_request *r, const struct subscription *s)

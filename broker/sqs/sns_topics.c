@@ -317,10 +317,21 @@ bool sns_create_topic(struct sqs_request *r)
 
 /* ---- DeleteTopic and ListTopics ---- */
 
+static bool plan_catching_up(struct sqs_request *r, void *arg)
+{
+    sqs_call_catch_up(r);
+    return true;
+}
+
+bool sns_catch_up(struct sqs_request *r)
+{
+    return sqs_call_run_unchecked(r, plan_catching_up, NULL) && sqs_call_check_all(r);
+}
+
 bool sns_delete_topic(struct sqs_request *r)
 {
-    if (sqs_call_run(r, NULL, NULL) && sns_await_forwarding(r, NULL))
-        return sqs_admin_delete_topics(r);
+    if (!sns_catch_up(r)) return false;
+    if (sqs_call_run(r, NULL, NULL)) return sqs_admin_delete_topics(r);
     if (r->error.code == SQS_NO_QUEUE) r->error.code = SQS_OK;
     return r->error.code == SQS_OK;
 }

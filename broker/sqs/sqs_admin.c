@@ -7,7 +7,6 @@
 #include "broker/sqs/sqs_text.h"
 #include "common/config/sqs_queue.h"
 #include "common/config/subscriptions.h"
-#include "proto/feed_request.h"
 #include "proto/gen/describe_share_group_offsets.h"
 #include "proto/queue_cause.h"
 
@@ -300,34 +299,12 @@ static bool plan_group_removal(struct sqs_request *r, void *arg)
     return true;
 }
 
-struct feeds {
-    const char *queue;
-    struct slice topics;
-};
-
-static bool plan_feeds_closing(struct sqs_request *r, void *arg)
-{
-    struct feeds *f = arg;
-    for (struct slice topic; subscriptions_next_topic(&f->topics, &topic);)
-        sqs_call_feed(r, f->queue, topic, FEED_OFFSET_CLOSE);
-    return true;
-}
-
-void sqs_admin_close_feeds(struct sqs_request *r, const char *queue, const char *topics)
-{
-    if (topics == NULL) return;
-    sqs_call_run_repeating(r, plan_feeds_closing, &(struct feeds){ queue, slice_of_text(topics) });
-    r->error.code = SQS_OK;
-}
-
 bool sqs_delete_queue(struct sqs_request *r)
 {
     if (!sqs_call_run_unchecked(r, plan_group_settings_removal, NULL) || !sqs_call_check_all(r) ||
         !sqs_call_run_unchecked(r, plan_group_description, NULL))
         return false;
-    const char *subscriptions = r->queue.subscriptions;
     bool deletes_group = has_state_only_in(r->calls, r->queue.topic_id);
     if (!sqs_admin_delete_topics(r)) return false;
-    sqs_admin_close_feeds(r, r->name, subscriptions);
     return !deletes_group || sqs_call_run_unchecked(r, plan_group_removal, NULL);
 }

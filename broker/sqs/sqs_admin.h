@@ -29,8 +29,5 @@ void sqs_admin_await(struct sqs_request *r,
                      bool (*shows)(const struct sqs_queue *q, const void *arg), const void *arg);
 /* Deletes the topics of r->queue, and awaits that. */
 bool sqs_admin_delete_topics(struct sqs_request *r);
-/* Deletes the progress of subscriptions that have ended, so that new ones do not resume it. `topics` is
- * NULL or a list of common/config/subscriptions.h. If that fails, the coordinator deletes it later. */
-void sqs_admin_close_feeds(struct sqs_request *r, const char *queue, const char *topics);
 
 #endif

@@ -11,7 +11,6 @@
 #include "common/base/assert.h"
 #include "common/config/sqs_queue.h"
 #include "proto/config_resource.h"
-#include "proto/gen/alter_share_group_offsets.h"
 #include "proto/gen/api.h"
 #include "proto/gen/create_topics.h"
 #include "proto/gen/delete_groups.h"
@@ -19,7 +18,6 @@
 #include "proto/gen/delete_topics.h"
 #include "proto/gen/describe_share_group_offsets.h"
 #include "proto/gen/incremental_alter_configs.h"
-#include "proto/gen/list_offsets.h"
 #include "proto/gen/produce.h"
 #include "proto/gen/redrive.h"
 #include "proto/gen/staged_messages.h"
@@ -176,6 +174,12 @@ void sqs_call_delete_topics(struct sqs_request *r)
         API_DELETE_TOPICS, 6, KEEP(r, request));
 }
 
+void sqs_call_catch_up(struct sqs_request *r)
+{
+    struct delete_topics_request nothing = { .timeout_ms = TIMEOUT_MS };
+    add(r, "read the controllers' metadata", API_DELETE_TOPICS, 6, KEEP(r, nothing));
+}
+
 enum operation { OPERATION_SET, OPERATION_DELETE, OPERATION_APPEND, OPERATION_SUBTRACT };
 
 /* `operation` applies to the settings whose value is not null. */
@@ -241,43 +245,6 @@ static void to_coordinator(struct sqs_call *call, struct slice group_id)
 {
     call->sent.target = EXCHANGE_COORDINATOR;
     call->sent.group_id = group_id;
-}
-
-void sqs_call_feed(struct sqs_request *r, const char *queue, struct slice topic, int64_t offset)
-{
-    const char *group = arena_printf(&r->arena, "%s" FEED_GROUP_SUFFIX, queue);
-    struct alter_share_group_offsets_partition all = { .start_offset = offset };
-    struct alter_share_group_offsets_topic item = { .name = topic,
-                                                    .partitions = { KEEP(r, all), .n = 1 } };
-    struct alter_share_group_offsets_request request = { .group_id = slice_of_text(group),
-                                                         .topics = { KEEP(r, item), .n = 1 } };
-    const char *action = arena_printf(&r->arena, "change the progress of group '%s'", group);
-    to_coordinator(add(r, action, API_ALTER_SHARE_GROUP_OFFSETS, 0, KEEP(r, request)),
-                   request.group_id);
-}
-
-void sqs_call_list_offset(struct sqs_request *r, const struct sqs_offset_query *q)
-{
-    struct list_offsets_partition latest = { .current_leader_epoch = -1, .timestamp = -1 };
-    struct list_offsets_topic topic = { .name = slice_of_text(r->name),
-                                        .partitions = { KEEP(r, latest), .n = 1 } };
-    struct list_offsets_request request = {
-        .replica_id = -1,
-        .isolation_level = q->is_read_committed ? 1 : 0,
-        .topics = { KEEP(r, topic), .n = 1 },
-        .feed_queue = slice_of_text(q->feed_queue != NULL ? q->feed_queue : ""),
-        .feed_change = slice_of_text(q->feed_change != NULL ? q->feed_change : ""),
-        .metadata_version = (int64_t)cluster_version(exchange_cluster(r->exchange)),
-    };
-    to_leader(add(r, "read the progress of subscriptions", API_LIST_OFFSETS, 6, KEEP(r, request)),
-              r->queue.topic_id, 0);
-}
-
-int64_t sqs_call_offset(const struct sqs_call *call)
-{
-    const struct list_offsets_response *a = call->sent.response;
-    ASSERT(call->sent.api_key == API_LIST_OFFSETS && call->error == KAFKA_NONE);
-    return a->topics.at->partitions.at->offset;
 }
 
 void sqs_call_describe_group(struct sqs_request *r)
@@ -349,7 +316,8 @@ static void read_create_topics(struct sqs_call *call, const struct create_topics
 /* A topic that a concurrent request has deleted is no failure. */
 static void read_delete_topics(struct sqs_call *call, const struct delete_topics_response *a)
 {
-    if (a->topics.n > 0) call->error = KAFKA_NONE;
+    const struct delete_topics_request *q = call->sent.request;
+    if (a->topics.n == q->topics.n) call->error = KAFKA_NONE;
     for (uint32_t i = 0; i < a->topics.n && call->error == KAFKA_NONE; i++) {
         int16_t code = a->topics.at[i].error_code;
         if (code != KAFKA_UNKNOWN_TOPIC_ID && code != KAFKA_UNKNOWN_TOPIC_OR_PARTITION)
@@ -373,21 +341,6 @@ static void read_group(struct sqs_call *call, const struct describe_share_group_
     if (a->groups.n == 1) set_error(call, a->groups.at->error_code, a->groups.at->error_message);
 }
 
-static void read_feed(struct sqs_call *call, const struct alter_share_group_offsets_response *a)
-{
-    if (a->error_code != KAFKA_NONE)
-        set_error(call, a->error_code, a->error_message);
-    else if (a->topics.n == 1 && a->topics.at->partitions.n == 1)
-        set_error(call, a->topics.at->partitions.at->error_code,
-                  a->topics.at->partitions.at->error_message);
-}
-
-static void read_offset(struct sqs_call *call, const struct list_offsets_response *a)
-{
-    if (a->topics.n == 1 && a->topics.at->partitions.n == 1)
-        set_error(call, a->topics.at->partitions.at->error_code, SLICE_NULL);
-}
-
 static void read_result(struct sqs_call *call)
 {
     const void *response = call->sent.response;
@@ -405,8 +358,6 @@ static void read_result(struct sqs_call *call)
     case API_INCREMENTAL_ALTER_CONFIGS: read_alter(call, response); break;
     case API_DELETE_GROUPS: read_delete_groups(call, response); break;
     case API_DESCRIBE_SHARE_GROUP_OFFSETS: read_group(call, response); break;
-    case API_ALTER_SHARE_GROUP_OFFSETS: read_feed(call, response); break;
-    case API_LIST_OFFSETS: read_offset(call, response); break;
     default: ASSERT(false);
     }
 }
@@ -463,19 +414,9 @@ static bool run_step(struct run *run)
     return exchange_run(r->exchange, step, run) ? r->error.code == SQS_OK : sqs_request_abandon(r);
 }
 
-/* Opening and closing a feed are idempotent, and the coordinator's metadata may be behind. */
-static bool should_repeat_feed(const struct sqs_call *call)
-{
-    return call->error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS ||
-           call->error == KAFKA_NOT_COORDINATOR || call->error == KAFKA_COORDINATOR_NOT_AVAILABLE ||
-           call->error == KAFKA_REQUEST_TIMED_OUT ||
-           call->error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-}
-
 /* A failed wait has canceled the others of its run, so the long poll must start them all again. */
 static bool should_repeat(const struct sqs_call *call)
 {
-    if (call->sent.api_key == API_ALTER_SHARE_GROUP_OFFSETS) return should_repeat_feed(call);
     if (call->sent.target != EXCHANGE_LEADER || call->sent.wait_ms > 0) return false;
     switch (call->error) {
     case KAFKA_NOT_LEADER_OR_FOLLOWER:
@@ -524,9 +465,4 @@ bool sqs_call_run(struct sqs_request *r, sqs_plan *plan, void *arg)
 bool sqs_call_run_unchecked(struct sqs_request *r, sqs_plan *plan, void *arg)
 {
     return complete((struct run){ r, plan, arg, .needs_queue = false });
-}
-
-bool sqs_call_run_repeating(struct sqs_request *r, sqs_plan *plan, void *arg)
-{
-    return complete((struct run){ r, plan, arg, .repeats = true });
 }

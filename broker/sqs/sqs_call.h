@@ -33,8 +33,6 @@ typedef bool sqs_plan(struct sqs_request *r, void *arg);
 bool sqs_call_run(struct sqs_request *r, sqs_plan *plan, void *arg);
 /* The same without a look at the queue. It repeats no call. */
 bool sqs_call_run_unchecked(struct sqs_request *r, sqs_plan *plan, void *arg);
-/* Also without a look at the queue, but it repeats calls as sqs_call_run does. */
-bool sqs_call_run_repeating(struct sqs_request *r, sqs_plan *plan, void *arg);
 
 /* Whether the call has succeeded. Otherwise it sets the error. */
 bool sqs_call_check(const struct sqs_call *call, struct sqs_error *e);
@@ -57,6 +55,8 @@ void sqs_call_create_topic(struct sqs_request *r, const char *name, int32_t part
                            const struct sqs_settings *settings);
 /* Deletes those of the queue's two topics that exist, by their ids. */
 void sqs_call_delete_topics(struct sqs_request *r);
+/* Changes nothing. Like every change, it returns once this broker has the controllers' metadata. */
+void sqs_call_catch_up(struct sqs_request *r);
 void sqs_call_alter_topic(struct sqs_request *r, const struct sqs_settings *settings);
 void sqs_call_alter_group(struct sqs_request *r, const struct sqs_settings *settings);
 /* `items` is a list of common/config/queue_tags.h. */
@@ -66,16 +66,6 @@ enum sqs_change_mode { SQS_CHANGE_TRIAL, SQS_CHANGE_FOR_REAL };
 void sqs_call_change_subscriptions(struct sqs_request *r, const char *queue,
                                    enum topic_list_change change, const char *items,
                                    enum sqs_change_mode mode);
-/* `offset` is one of proto/feed_request.h. */
-void sqs_call_feed(struct sqs_request *r, const char *queue, struct slice topic, int64_t offset);
-/* Asks for the end of the request's SNS topic, or with a queue for its progress there
- * (proto/feed_request.h). sqs_call_offset reads the result of a call that has succeeded. */
-struct sqs_offset_query {
-    const char *feed_queue, *feed_change; /* either may be NULL */
-    bool is_read_committed;
-};
-void sqs_call_list_offset(struct sqs_request *r, const struct sqs_offset_query *q);
-int64_t sqs_call_offset(const struct sqs_call *call);
 /* Lists the topics in which the queue's group has state. */
 void sqs_call_describe_group(struct sqs_request *r);
 void sqs_call_delete_group(struct sqs_request *r);

@@ -132,7 +132,6 @@ bool sqs_request_observe(struct sqs_request *r)
     if (r->permission == ACL_OP_READ || r->permission == ACL_OP_WRITE) return true;
     q->tags = copy_setting(r, t, SQS_SETTING_TAGS, earlier.tags);
     q->redrive_arn_prefix = copy_setting(r, t, SQS_SETTING_REDRIVE_ARN, earlier.redrive_arn_prefix);
-    q->subscriptions = copy_setting(r, t, TOPIC_QUEUE_SUBSCRIPTIONS, earlier.subscriptions);
     q->display_name = copy_setting(r, t, SNS_SETTING_DISPLAY_NAME, earlier.display_name);
     q->attributes.policy = copy_setting(r, t, SQS_SETTING_POLICY, earlier.attributes.policy);
     return true;

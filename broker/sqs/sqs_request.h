@@ -25,7 +25,7 @@ struct sqs_queue {
     const char *group;          /* a setting, so errors use sqs_request_group_text */
     struct sqs_attributes attributes;
     /* NULL if the setting is absent. The operations on messages do not look them up. */
-    const char *tags, *redrive_arn_prefix, *subscriptions, *display_name;
+    const char *tags, *redrive_arn_prefix, *display_name;
 };
 
 struct sqs_request {

@@ -27,9 +27,13 @@ static const struct attribute {
     { "redrive_policy", FIELD(redrive_policy), NULL },
     { "owner", FIELD(owner), NULL },
     { "from", FIELD(from), NULL },
+    { "stable", FIELD(stable), NULL },
     { "until", FIELD(until), NULL },
-    { "earlier_filter", FIELD(earlier_filter), NULL },
-    { "earlier_scope", FIELD(earlier_filters_body), "body" },
+    { "ended_ms", FIELD(ended_ms), NULL },
+};
+
+static const char *const removals[] = {
+    [SUBSCRIPTION_REMOVE_ALL] = "remove=all", [SUBSCRIPTION_REMOVE_HISTORY] = "remove=history"
 };
 
 enum { ATTRIBUTES = sizeof attributes / sizeof *attributes };
@@ -84,12 +88,19 @@ static struct slice take_until(struct slice *text, char separator)
     return head;
 }
 
+static struct slice take_topic(struct slice *list)
+{
+    struct slice item = take_until(list, ';');
+    slice_take_prefix(&item, MUST_EXIST);
+    return take_until(&item, '?');
+}
+
 bool subscriptions_next_topic(struct slice *list, struct slice *topic)
 {
     if (list->n == 0) return false;
-    struct slice item = take_until(list, ';');
-    slice_take_prefix(&item, MUST_EXIST);
-    *topic = take_until(&item, '?');
+    *topic = take_topic(list);
+    for (struct slice rest = *list; rest.n > 0 && slice_equal(take_topic(&rest), *topic);)
+        *list = rest;
     return true;
 }
 
@@ -126,6 +137,11 @@ int64_t subscription_offset(struct slice offsets, int32_t partition)
     return offsets.n > 0 ? take_offset(&offsets) : 0;
 }
 
+int64_t subscription_first_offset(const struct subscription *s, int32_t partition)
+{
+    return subscription_offset(s->stable.n > 0 ? s->stable : s->from, partition);
+}
+
 static bool fail(struct err *err, const char *reason, struct slice about)
 {
     about = utf8_shorten(about, 80);
@@ -137,6 +153,11 @@ static bool read_attribute(struct slice pair, struct arena *a, struct subscripti
                            struct err *err)
 {
     struct slice value = pair, name = take_until(&value, '=');
+    for (size_t i = SUBSCRIPTION_REMOVE_ALL; i < sizeof removals / sizeof *removals; i++) {
+        if (!slice_equal_text(pair, removals[i])) continue;
+        out->removal = (enum subscription_removal)i;
+        return true;
+    }
     size_t i = 0;
     while (i < ATTRIBUTES && !slice_equal_text(name, attributes[i].name)) i++;
     if (i == ATTRIBUTES) return fail(err, "unknown attribute", name);
@@ -161,14 +182,15 @@ bool subscription_change_next(struct slice *items, struct arena *a, struct subsc
     if (!topic_name_is_valid(out->to.topic)) return fail(err, "invalid topic name", out->to.topic);
     while (item.n > 0)
         if (!read_attribute(take_until(&item, '&'), a, out, err)) return false;
-    return (are_offsets(out->to.from) && are_offsets(out->to.until)) ||
+    return (are_offsets(out->to.from) && are_offsets(out->to.stable) &&
+            are_offsets(out->to.until) && are_offsets(out->to.ended_ms)) ||
            fail(err, "invalid offsets for topic", out->to.topic);
 }
 
 static size_t count_items(struct slice list)
 {
     size_t n = 0;
-    for (struct slice topic; subscriptions_next_topic(&list, &topic);) n++;
+    for (; list.n > 0; n++) take_until(&list, ';');
     return n;
 }
 
@@ -181,7 +203,10 @@ static enum status too_many(struct err *err)
 
 static bool is_within_limits(struct slice list)
 {
-    return list.n <= LIMIT_LONG_SETTING_BYTES && count_items(list) <= LIMIT_SUBSCRIPTIONS_PER_QUEUE;
+    size_t n = 0;
+    if (list.n > LIMIT_LONG_SETTING_BYTES) return false;
+    for (struct slice topic; subscriptions_next_topic(&list, &topic);) n++;
+    return n <= LIMIT_SUBSCRIPTIONS_PER_QUEUE;
 }
 
 static int by_topic(const void *a, const void *b)
@@ -196,12 +221,17 @@ static enum status parse(struct slice list, size_t spare, struct arena *a,
 {
     *out = (struct subscriptions){ 0 };
     if (!is_within_limits(list)) return too_many(err);
-    struct subscriptions all = { arena_array(a, count_items(list) + spare, sizeof *all.at), 0 };
-    if (all.at == NULL) return too_many(err);
+    size_t room = count_items(list) + spare;
+    struct subscriptions all = { .at = arena_array(a, room, sizeof *all.at),
+                                 .earlier = arena_array(a, room, sizeof *all.earlier) };
+    if (all.at == NULL || all.earlier == NULL) return too_many(err);
     while (list.n > 0) {
         struct subscription_change item;
         if (!subscription_change_next(&list, a, &item, err)) return STATUS_INVALID;
-        all.at[all.n++] = item.to;
+        if (item.to.until.n > 0)
+            all.earlier[all.earlier_n++] = item.to;
+        else
+            all.at[all.n++] = item.to;
     }
     qsort(all.at, all.n, sizeof *all.at, by_topic);
     for (size_t i = 1; i < all.n; i++) {
@@ -226,6 +256,19 @@ const struct subscription *subscriptions_find(const struct subscriptions *all, s
     return NULL;
 }
 
+struct subscription_periods subscriptions_periods(struct slice list, struct slice topic,
+                                                  struct arena *a)
+{
+    struct subscriptions all;
+    if (parse(list, 0, a, &all, NULL) != STATUS_OK) return (struct subscription_periods){ 0 };
+    struct subscription_periods out = { .at = all.earlier };
+    for (size_t i = 0; i < all.earlier_n; i++)
+        if (slice_equal(all.earlier[i].topic, topic)) out.at[out.n++] = all.earlier[i];
+    const struct subscription *current = subscriptions_find(&all, topic);
+    if (current != NULL) out.at[out.n++] = *current;
+    return out;
+}
+
 /* ---- writing ---- */
 
 /* Not utf8_printable_bytes: every controller must write the same, whatever its Unicode tables. */
@@ -242,10 +285,12 @@ static void write_value(struct text *t, struct slice value)
     }
 }
 
-static void write_item(struct text *t, const struct subscription *s, unsigned named)
+static void write_item(struct text *t, const struct subscription *s, unsigned named,
+                       enum subscription_removal removal)
 {
-    char separator = '?';
+    char separator = removal == SUBSCRIPTION_REMOVE_CURRENT ? '?' : '&';
     text_append(t, s->topic.at, s->topic.n);
+    if (removal != SUBSCRIPTION_REMOVE_CURRENT) text_add(t, "?%s", removals[removal]);
     for (size_t i = 0; i < ATTRIBUTES; i++) {
         if ((named & 1U << i) == 0) continue;
         text_add(t, "%c%s=", separator, attributes[i].name);
@@ -261,13 +306,29 @@ static const char *move_to_arena(struct text *t, struct arena *a)
     return kept;
 }
 
-const char *subscriptions_text(const struct subscriptions *all, struct arena *a)
+static void write_period(struct text *t, const struct subscription *s)
 {
     static const struct subscription none;
+    if (t->n > 0) text_put(t, ";");
+    write_item(t, s, subscription_differences(s, &none), SUBSCRIPTION_REMOVE_CURRENT);
+}
+
+/* The sort of the earlier periods is stable, because their order is that of time. */
+static const char *sorted_text(struct subscriptions *all, struct arena *a)
+{
+    qsort(all->at, all->n, sizeof *all->at, by_topic);
+    for (size_t i = 1; i < all->earlier_n; i++) {
+        struct subscription s = all->earlier[i];
+        size_t k = i;
+        for (; k > 0 && by_topic(&all->earlier[k - 1], &s) > 0; k--)
+            all->earlier[k] = all->earlier[k - 1];
+        all->earlier[k] = s;
+    }
     struct text t = { 0 };
-    for (size_t i = 0; i < all->n; i++) {
-        if (i > 0) text_put(&t, ";");
-        write_item(&t, &all->at[i], subscription_differences(&all->at[i], &none));
+    for (size_t i = 0, k = 0; i < all->n || k < all->earlier_n;) {
+        bool is_earlier =
+            k < all->earlier_n && (i == all->n || by_topic(&all->earlier[k], &all->at[i]) <= 0);
+        write_period(&t, is_earlier ? &all->earlier[k++] : &all->at[i++]);
     }
     return move_to_arena(&t, a);
 }
@@ -276,8 +337,18 @@ const char *subscription_change_text(const struct subscription_change *change, s
 {
     struct text t = { 0 };
     if (change->must_exist) text_put(&t, MUST_EXIST);
-    write_item(&t, &change->to, change->named);
+    write_item(&t, &change->to, change->named, change->removal);
     return move_to_arena(&t, a);
+}
+
+bool subscription_change_add(struct slice *items, const struct subscription_change *change,
+                             struct arena *a)
+{
+    const char *item = subscription_change_text(change, a);
+    if (item != NULL && items->n > 0)
+        item = arena_printf(a, "%.*s;%s", (int)items->n, (const char *)items->at, item);
+    *items = slice_of_text(item);
+    return item != NULL;
 }
 
 /* ---- changing ---- */
@@ -288,41 +359,65 @@ static void set_values(struct subscription *s, const struct subscription *to, un
         if ((named & 1U << i) != 0) set_value(s, i, value_of(to, i));
 }
 
-/* `from` stays, because the later of two concurrent subscribers may have seen the feed advance. `until`
- * changes only with the filter, so that a repeated change does not replace the earlier filter. */
-static void update(struct subscription *s, const struct subscription_change *item)
+/* Keeps `s` as an earlier period, unless no record was written since it began. */
+static void end_period(struct subscriptions *all, struct subscription s,
+                       const struct subscription *change)
 {
-    unsigned different = subscription_differences(s, &item->to) & item->named;
-    if ((different & (SUBSCRIPTION_FILTER | SUBSCRIPTION_SCOPE)) != 0 &&
-        (item->named & SUBSCRIPTION_UNTIL) != 0) {
-        s->until = item->to.until;
-        s->earlier_filter = s->until.n > 0 ? s->filter : SLICE_NULL;
-        s->earlier_filters_body = s->until.n > 0 && s->filters_body;
-    }
-    set_values(s, &item->to,
-               item->named &
-                   ~(unsigned)(SUBSCRIPTION_FROM | SUBSCRIPTION_UNTIL | SUBSCRIPTION_EARLIER));
+    struct slice began = s.stable.n > 0 ? s.stable : s.from;
+    for (size_t i = 0; i < all->earlier_n; i++)
+        if (slice_equal(all->earlier[i].topic, s.topic) &&
+            slice_equal(all->earlier[i].until, change->until))
+            began = change->until;
+    if (change->until.n == 0 || slice_equal(began, change->until)) return;
+    s.until = change->until;
+    s.ended_ms = change->ended_ms;
+    s.queue_arn = s.redrive_policy = SLICE_NULL;
+    all->earlier[all->earlier_n++] = s;
 }
 
-/* `all` has room for one more. */
-static enum status apply(struct subscriptions *all, enum topic_list_change change,
-                         const struct subscription_change *item, struct err *err)
+static bool ends_by(const struct subscription *period, struct slice offsets)
+{
+    for (struct slice until = period->until; until.n > 0;)
+        if (take_offset(&until) > (offsets.n > 0 ? take_offset(&offsets) : 0)) return false;
+    return true;
+}
+
+static void subtract(struct subscriptions *all, const struct subscription_change *item)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < all->earlier_n; i++) {
+        const struct subscription *s = &all->earlier[i];
+        bool is_removed =
+            slice_equal(s->topic, item->to.topic) &&
+            (item->removal == SUBSCRIPTION_REMOVE_ALL ||
+             (item->removal == SUBSCRIPTION_REMOVE_HISTORY && ends_by(s, item->to.until)));
+        if (!is_removed) all->earlier[kept++] = *s;
+    }
+    all->earlier_n = kept;
+    const struct subscription *found = subscriptions_find(all, item->to.topic);
+    if (found == NULL || item->removal == SUBSCRIPTION_REMOVE_HISTORY) return;
+    if (item->removal == SUBSCRIPTION_REMOVE_CURRENT) end_period(all, *found, &item->to);
+    all->at[found - all->at] = all->at[all->n - 1];
+    all->n--;
+}
+
+/* `from` stays, because the later of two concurrent subscribers has seen later offsets. */
+static enum status append(struct subscriptions *all, const struct subscription_change *item,
+                          struct err *err)
 {
     const struct subscription *found = subscriptions_find(all, item->to.topic);
-    size_t at = found != NULL ? (size_t)(found - all->at) : all->n;
-    if (change == TOPIC_LIST_SUBTRACT) {
-        if (found != NULL) all->at[at] = all->at[--all->n];
-        return STATUS_OK;
-    }
-    if (found == NULL && item->must_exist) {
+    unsigned named = item->named & ~(unsigned)(SUBSCRIPTION_UNTIL | SUBSCRIPTION_ENDED);
+    if (found != NULL) {
+        if ((subscription_differences(found, &item->to) & named & SUBSCRIPTION_CONTENT) != 0)
+            end_period(all, *found, &item->to);
+        set_values(&all->at[found - all->at], &item->to, named & ~(unsigned)SUBSCRIPTION_BOUNDS);
+    } else if (item->must_exist) {
         fail(err, "no subscription to this topic", item->to.topic);
         return STATUS_NOT_FOUND;
+    } else {
+        all->at[all->n] = (struct subscription){ .topic = item->to.topic };
+        set_values(&all->at[all->n++], &item->to, named);
     }
-    if (found == NULL) all->at[all->n++] = (struct subscription){ .topic = item->to.topic };
-    if (found != NULL)
-        update(&all->at[at], item);
-    else
-        set_values(&all->at[at], &item->to, item->named);
     return STATUS_OK;
 }
 
@@ -335,11 +430,14 @@ enum status subscriptions_change(struct slice list, enum topic_list_change chang
     enum status status = parse(list, count_items(items), a, &all, err);
     while (status == STATUS_OK && items.n > 0) {
         struct subscription_change item;
-        status = subscription_change_next(&items, a, &item, err) ? apply(&all, change, &item, err)
-                                                                 : STATUS_INVALID;
+        if (!subscription_change_next(&items, a, &item, err))
+            status = STATUS_INVALID;
+        else if (change == TOPIC_LIST_SUBTRACT)
+            subtract(&all, &item);
+        else
+            status = append(&all, &item, err);
     }
     if (status != STATUS_OK) return status;
-    qsort(all.at, all.n, sizeof *all.at, by_topic);
-    *out = subscriptions_text(&all, a);
+    *out = sorted_text(&all, a);
     return *out != NULL && is_within_limits(slice_of_text(*out)) ? STATUS_OK : too_many(err);
 }

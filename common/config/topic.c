@@ -315,7 +315,8 @@ static const struct row rows[] = {
         "limit.", INT64_MIN, INT64_MAX },
       FIELD(retention_bytes) },
     { { "retention.ms", TOPIC_OPTION_LONG, "604800000", "log.retention.ms", TOPIC_OPTION_HONOURED,
-        "Age at which records are deleted, from the later of their timestamp and their arrival. -1 means no limit.", -1, INT64_MAX },
+        "Age at which records are deleted, from the later of their timestamp and their arrival. -1 means no limit. "
+        "Unless the topic sets it, it deletes no record that a share group or a subscription has not finished.", -1, INT64_MAX },
       FIELD(retention_ms) },
     { { "segment.bytes", TOPIC_OPTION_INT, "1073741824", "log.segment.bytes", TOPIC_OPTION_HONOURED,
         "Size at which a partition starts a new segment.", MIB(1), INT32_MAX },

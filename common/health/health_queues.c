@@ -128,7 +128,22 @@ static void add_overtaken_subscription(struct problems *ps, const struct queue *
     remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE,
                "end what holds the subscription back, such as a full queue or a denied owner");
     remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE,
-               "raise the topic's retention, so that it outlasts such a wait");
+               "raise the topic's retention, or trim it later, so that it outlasts such a wait");
+}
+
+static void add_deleted_feed(struct problems *ps, const struct queue *q)
+{
+    int64_t records = q->finding->records;
+    const char *lost = records < 0 ? "an unknown number of records"
+                                   : problems_text(ps, "up to %" PRId64 " record%s", records,
+                                                   records == 1 ? "" : "s");
+    if (problems_add(ps, PROBLEM_QUEUE_RECORDS_EXPIRED, q->topic,
+                     "topic %s was deleted before it had forwarded %s to its subscriber, queue %s",
+                     q->topic, lost,
+                     problems_copy(ps, queue_name_before(q->finding->group_id, FEED_GROUP_SUFFIX))))
+        remedy_act(
+            ps, REMEDY_REPAIR, REMEDY_NO_NODE,
+            "the subscription was stalled; if the queue needs those records, send them again");
 }
 
 /* Queue retention counts as lossy, because it deletes finished records that other readers may need. */
@@ -230,6 +245,7 @@ void health_of_queues(struct problems *ps, const struct cluster_status_response 
         if (f->kind == QUEUE_FINDING_ABANDONED) add_abandoned(ps, &q);
         if (f->kind == QUEUE_FINDING_OVERDUE) add_overdue(ps, &q);
         if (f->kind == QUEUE_FINDING_EXPIRED) add_expired(ps, &q);
+        if (f->kind == QUEUE_FINDING_FEED_DELETED) add_deleted_feed(ps, &q);
         if (f->kind == QUEUE_FINDING_EXHAUSTED) add_exhausted(ps, &q);
         if (f->kind == QUEUE_FINDING_UNPROTECTED) add_unprotected(ps, &q);
         if (f->kind == QUEUE_FINDING_UNTIERED) add_untiered(ps, &q);

@@ -468,7 +468,8 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .alerting = TICKET_AFTER(0),
         .meaning = "Retention or a queue's period has deleted records that a share group had not "
                    "finished. It stays listed for a day after the last loss, unless the queue's "
-                   "records no longer expire.",
+                   "records no longer expire. It also lists a subscription whose backlog was "
+                   "trimmed, or deleted with its topic.",
         .remedy = "For an SQS queue, run `flotilla queue config QUEUE --retention never`. For another "
                   "topic, raise the retention, or set `flotilla.queue.retention=true` and unset "
                   "`flotilla.queue.period.ms`. For a subscription, end its wait.",

@@ -8,6 +8,7 @@
 #include "common/security/acl.h"
 #include "controller/api/hot_partitions.h"
 #include "controller/api/silent_topics.h"
+#include "controller/api/subscription_losses.h"
 
 static bool has_coordinator(const struct controller *c, const struct wanted_partition *p)
 {
@@ -86,5 +87,8 @@ bool status_add_findings(struct controller *c, const struct request *caller, str
         if (!is_covered || !is_complete || !f.has_all_findings)
             unknown->at[unknown->n++] = b->node_id;
     }
+    struct problems noted = { .arena = a, .list = &(struct problem_array){ 0 } };
+    if (!subscription_losses_report(c, s, &noted)) return false;
+    (void)visibility_merge_findings(viewer, noted.list, &ps);
     return !ps.is_incomplete;
 }

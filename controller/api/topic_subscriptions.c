@@ -3,6 +3,7 @@
  * 1. Work out the list that the request asks for.
  * 2. Authorize and check each subscription that is new or different, and make the caller its owner.
  * 3. Propose only the attributes that the request has changed, so that concurrent changes of others stay.
+ *    subscription_bounds.c adds the offsets from which they apply.
  *
  * Applications repeat Subscribe at every start, so a repeat proposes nothing. The exception is an owner
  * that has lost its permissions, whom the caller then replaces. */
@@ -15,6 +16,7 @@
 #include "controller/api/copy_settings.h"
 #include "controller/api/mirror_requests.h"
 #include "controller/api/topic_checks.h"
+#include "controller/state/schemas.h"
 #include "controller/state/stored_subscriptions.h"
 
 #define SHOWN(slice) (int)(slice).n, (const char *)(slice).at
@@ -25,7 +27,7 @@ struct subscribing {
     const struct topic_row *queue;
     struct slice stored;
     struct subscriptions before, after;
-    struct slice items; /* of an APPEND; null for other operations */
+    struct slice items, removals; /* of an APPEND and of a SUBTRACT; otherwise null */
     struct stored_subscriptions_change change;
 };
 
@@ -126,6 +128,22 @@ static struct admin_outcome refuse_validation(struct admin_call *c)
                       "forwarded records are not checked. Validate them in the topic instead.");
 }
 
+/* The filter would pass over every record. */
+static struct admin_outcome check_body_format(struct admin_call *c, const struct subscription *s)
+{
+    struct stored_version latest;
+    struct stored_schema schema;
+    struct slice subject = slice_of_text(arena_printf(c->arena, "%.*s-value", SHOWN(s->topic)));
+    if (!s->filters_body || s->filter.n == 0 ||
+        !schemas_version_at_most(store_of(c), subject, INT32_MAX, VERSIONS_LIVE, &latest) ||
+        !schemas_get(store_of(c), c->arena, latest.id, &schema) || schema.type == SCHEMA_TYPE_JSON)
+        return admin_fine();
+    return admin_fail(c, KAFKA_INVALID_CONFIG,
+                      "A filter on the body reads only JSON, but subject '%.*s' says that the "
+                      "topic's values are %s. Filter on headers instead.",
+                      SHOWN(subject), schema.type == SCHEMA_TYPE_AVRO ? "Avro" : "Protobuf");
+}
+
 static struct admin_outcome check_subscription(const struct subscribing *x,
                                                const struct subscription *s, bool is_new)
 {
@@ -142,24 +160,14 @@ static struct admin_outcome check_subscription(const struct subscribing *x,
 
 /* ---- 3 ---- */
 
-static bool add_item(struct slice *list, struct slice item, struct arena *a)
-{
-    *list = list->n == 0 || slice_is_null(item)
-                ? item
-                : slice_of_text(arena_printf(a, "%.*s;%.*s", SHOWN(*list), SHOWN(item)));
-    return !slice_is_null(*list);
-}
-
 /* Finds what an APPEND says about the topic. Returns false if it does not name it. */
 static bool find_request(const struct subscribing *x, struct subscription_change *change)
 {
     bool is_found = false;
     struct subscription_change item;
     for (struct slice rest = x->items; rest.n > 0;) {
-        struct slice here = rest, topic;
-        subscriptions_next_topic(&rest, &topic);
-        if (!slice_equal(topic, change->to.topic) ||
-            !subscription_change_next(&here, x->call->arena, &item, NULL))
+        if (!subscription_change_next(&rest, x->call->arena, &item, NULL) ||
+            !slice_equal(item.to.topic, change->to.topic))
             continue;
         is_found = true;
         change->named |= item.named;
@@ -175,9 +183,7 @@ static struct admin_outcome review(struct subscribing *x, struct subscription wa
     struct slice queue = slice_of_text(x->queue->name);
     struct subscription_change change = { .to = wanted };
     unsigned different = subscription_differences(&wanted, stored != NULL ? stored : &none) &
-                         ~(unsigned)SUBSCRIPTION_OWNER;
-    /* A whole list need not repeat where a subscription began, which never changes. */
-    if (stored != NULL) different &= ~(unsigned)SUBSCRIPTION_FROM;
+                         ~(unsigned)(SUBSCRIPTION_OWNER | SUBSCRIPTION_BOUNDS);
     bool is_changed = stored == NULL || different != 0, is_named = find_request(x, &change);
     if (!is_changed && !is_named) return admin_fine();
     struct admin_outcome o = authorize(x, ACL_OP_READ, wanted.topic);
@@ -186,12 +192,15 @@ static struct admin_outcome review(struct subscribing *x, struct subscription wa
         (!is_changed && copy_settings_owner_may(x->call, stored->owner, wanted.topic, queue)))
         return o;
     o = check_subscription(x, &wanted, stored == NULL);
+    if (o.code == 0 && (different & (SUBSCRIPTION_FILTER | SUBSCRIPTION_SCOPE)) != 0)
+        o = check_body_format(x->call, &wanted);
     if (o.code == 0) o = copy_settings_choose_owner(x->call, wanted.topic, queue, &change.to.owner);
     if (o.code != 0) return o;
-    change.named |= different | SUBSCRIPTION_OWNER;
+    change.named = (change.named | different | SUBSCRIPTION_OWNER) & ~(unsigned)SUBSCRIPTION_BOUNDS;
     change.must_exist |= stored != NULL; /* or a concurrent unsubscribe would be undone in part */
-    struct slice item = slice_of_text(subscription_change_text(&change, x->call->arena));
-    return add_item(&x->change.appended, item, x->call->arena) ? o : admin_out_of_memory();
+    return subscription_change_add(&x->change.appended, &change, x->call->arena)
+               ? o
+               : admin_out_of_memory();
 }
 
 static struct admin_outcome invalid(struct admin_call *c, enum status status, const struct err *why)
@@ -208,11 +217,7 @@ static struct admin_outcome propose(struct subscribing *x, struct slice *propose
     const char *list = "";
     struct err why;
     if (x->change.appended.n == 0 && x->change.subtracted.n == 0) return admin_fine();
-    enum status status = subscriptions_change(x->stored, TOPIC_LIST_SUBTRACT, x->change.subtracted,
-                                              c->arena, &list, &why);
-    if (status == STATUS_OK)
-        status = subscriptions_change(slice_of_text(list), TOPIC_LIST_APPEND, x->change.appended,
-                                      c->arena, &list, &why);
+    enum status status = stored_subscriptions_result(x->stored, x->change, c->arena, &list, &why);
     if (status != STATUS_OK) return invalid(c, status, &why);
     struct admin_outcome o =
         topic_settings_set(x->settings, SETTING_SOURCE_TOPIC, subscriptions_option(),
@@ -223,6 +228,21 @@ static struct admin_outcome propose(struct subscribing *x, struct slice *propose
 }
 
 /* ---- 1 ---- */
+
+static bool add_removal(struct subscribing *x, struct slice topic)
+{
+    struct subscription_change item, removal = { .to.topic = topic };
+    for (struct slice rest = x->removals; rest.n > 0;)
+        if (subscription_change_next(&rest, x->call->arena, &item, NULL) &&
+            slice_equal(item.to.topic, topic))
+            removal.removal = item.removal;
+    bool is_ended = subscriptions_find(&x->before, topic) != NULL &&
+                    subscriptions_find(&x->after, topic) == NULL;
+    if (is_ended && removal.removal == SUBSCRIPTION_REMOVE_HISTORY)
+        removal.removal = SUBSCRIPTION_REMOVE_CURRENT;
+    return (!is_ended && removal.removal == SUBSCRIPTION_REMOVE_CURRENT) ||
+           subscription_change_add(&x->change.subtracted, &removal, x->call->arena);
+}
 
 static struct admin_outcome change_to(struct subscribing *x, struct slice list,
                                       struct slice *proposed)
@@ -236,10 +256,8 @@ static struct admin_outcome change_to(struct subscribing *x, struct slice list,
     if (subscriptions_parse(x->stored, c->arena, &x->before, &why) != STATUS_OK ||
         subscriptions_parse(list, c->arena, &x->after, &why) != STATUS_OK)
         return invalid(c, STATUS_INVALID, &why);
-    for (size_t i = 0; i < x->before.n; i++)
-        if (subscriptions_find(&x->after, x->before.at[i].topic) == NULL &&
-            !add_item(&x->change.subtracted, x->before.at[i].topic, c->arena))
-            return admin_out_of_memory();
+    for (struct slice rest = x->stored, topic; subscriptions_next_topic(&rest, &topic);)
+        if (!add_removal(x, topic)) return admin_out_of_memory();
     for (size_t i = 0; i < x->after.n; i++) {
         struct admin_outcome o = review(x, x->after.at[i]);
         if (o.code != 0) return o;
@@ -260,8 +278,12 @@ struct admin_outcome topic_subscriptions_change(struct topic_settings *s,
                                                 enum topic_list_change change, struct slice items,
                                                 struct slice *proposed)
 {
-    struct subscribing x = { s, s->call, queue, .stored = list_in(s),
-                             .items = change == TOPIC_LIST_APPEND ? items : SLICE_NULL };
+    struct subscribing x = { s,
+                             s->call,
+                             queue,
+                             .stored = list_in(s),
+                             .items = change == TOPIC_LIST_APPEND ? items : SLICE_NULL,
+                             .removals = change == TOPIC_LIST_SUBTRACT ? items : SLICE_NULL };
     const char *list;
     struct err why;
     enum status status = subscriptions_change(x.stored, change, items, s->call->arena, &list, &why);

@@ -35,6 +35,7 @@ struct registry_router;
 struct registry_server;
 struct remote_purger;
 struct schema_registry;
+struct subscription_sweeper;
 
 struct controller {
     struct env *env;
@@ -53,6 +54,7 @@ struct controller {
     struct remote_purger *remote_purger; /* NULL without a bucket */
     struct cluster_restore *restore;     /* NULL without a bucket */
     struct backup_monitor *backups;      /* NULL without a bucket */
+    struct subscription_sweeper *subscription_sweeper;
     struct quorum *quorum;
     struct history *history;
     struct history_collector *history_collector;

@@ -1,10 +1,15 @@
 #include "controller/state/stored_subscriptions.h"
 
+#include <inttypes.h>
+
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/base/feature_level.h"
 #include "common/base/limits.h"
 #include "common/base/text.h"
+#include "controller/plan/mirror_steps.h"
 #include "controller/state/applying.h"
+#include "controller/state/query_mirrors.h"
 
 #define SHOWN(slice) (int)(slice).n, (slice).n > 0 ? (const char *)(slice).at : ""
 
@@ -22,6 +27,17 @@ bool stored_subscriptions_decode(struct slice value, struct stored_subscriptions
     out->appended = slice_take(&value, (size_t)(end - value.at));
     out->subtracted = slice_after(value, 1);
     return true;
+}
+
+enum status stored_subscriptions_result(struct slice list,
+                                        struct stored_subscriptions_change change, struct arena *a,
+                                        const char **out, struct err *why)
+{
+    enum status status =
+        subscriptions_change(list, TOPIC_LIST_SUBTRACT, change.subtracted, a, out, why);
+    if (status != STATUS_OK) return status;
+    return subscriptions_change(slice_of_text(*out), TOPIC_LIST_APPEND, change.appended, a, out,
+                                why);
 }
 
 /* ---- reading ---- */
@@ -63,6 +79,19 @@ struct subscribing_queues stored_subscribers(struct store *s, struct slice topic
     ASSERT(all.at != NULL);
     all.n = find_subscribers(s, topic, a, all.at);
     return all;
+}
+
+struct subscribing_queues stored_subscribers_with_history(struct store *s, struct arena *a)
+{
+    struct subscribing_queues all = stored_subscribers(s, SLICE_NULL, a), kept = { .at = all.at };
+    for (size_t i = 0; i < all.n; i++) {
+        struct stored_mirror_topic *copy;
+        if (memmem(all.at[i].list.at, all.at[i].list.n, "until=", strlen("until=")) == NULL)
+            continue;
+        ASSERT(query_mirror_topic(s, a, all.at[i].topic_id, &copy) == STATUS_OK);
+        if (copy == NULL || !mirror_phase_is_copying(copy->phase)) kept.at[kept.n++] = all.at[i];
+    }
+    return kept;
 }
 
 struct slice stored_subscriptions_of(struct store *s, struct uuid queue_id, struct arena *a)
@@ -129,11 +158,7 @@ static void apply_change(struct applying *a, struct uuid queue_id,
     struct slice before = stored_subscriptions_of(a->s, queue_id, arena);
     const char *after = "";
     struct err why;
-    enum status status =
-        subscriptions_change(before, TOPIC_LIST_SUBTRACT, change.subtracted, arena, &after, &why);
-    if (status == STATUS_OK)
-        status = subscriptions_change(slice_of_text(after), TOPIC_LIST_APPEND, change.appended,
-                                      arena, &after, &why);
+    enum status status = stored_subscriptions_result(before, change, arena, &after, &why);
     if (status != STATUS_OK) {
         reject(a, status,
                status == STATUS_NOT_FOUND ? KAFKA_RESOURCE_NOT_FOUND : KAFKA_INVALID_CONFIG,
@@ -169,9 +194,11 @@ void stored_subscriptions_remove(struct applying *a, struct uuid queue_id, struc
 {
     struct arena arena;
     const char *rest;
+    struct subscription_change item = { .to.topic = topic, .removal = SUBSCRIPTION_REMOVE_ALL };
     arena_init(&arena, SIZE_MAX); /* in proportion to one list */
     if (subscriptions_change(stored_subscriptions_of(a->s, queue_id, &arena), TOPIC_LIST_SUBTRACT,
-                             topic, &arena, &rest, NULL) == STATUS_OK)
+                             slice_of_text(subscription_change_text(&item, &arena)), &arena, &rest,
+                             NULL) == STATUS_OK)
         put_list(a, queue_id, rest);
     arena_close(&arena);
 }
@@ -197,4 +224,54 @@ void stored_subscriptions_forget_topic(struct applying *a, struct uuid topic_id)
                 topic_id, slice_of(former.at, former.n));
     text_close(&former);
     arena_close(&arena);
+}
+
+/* ---- losses ---- */
+
+/* The name goes on with the cause and the topic's id. The value is "RECORDS,NOTED_MS,TOPIC", with
+ * one more than the records. */
+#define LOSS_PREFIX KEPT_SETTING_PREFIX "loss."
+
+struct config_entry subscription_loss_entry(const struct subscription_loss *loss, struct arena *a)
+{
+    char id[UUID_HEX_SIZE];
+    return (struct config_entry){
+        slice_of_text(arena_printf(a, LOSS_PREFIX "%d%s", (int)loss->cause,
+                                   uuid_to_hex(loss->topic_id.bytes, id))),
+        slice_of_text(arena_printf(a, "%" PRId64 ",%" PRId64 ",%.*s", loss->records + 1,
+                                   loss->noted_ms, SHOWN(loss->topic))),
+    };
+}
+
+static bool parse_loss(struct slice name, struct slice value, struct arena *a,
+                       struct subscription_loss *out)
+{
+    const uint8_t *comma = value.n > 0 ? memrchr(value.at, ',', value.n) : NULL;
+    if (comma == NULL || !slice_take_prefix(&name, LOSS_PREFIX) || name.n == 0) return false;
+    out->cause = (enum subscription_loss_cause)(name.at[0] - '0');
+    out->records = subscription_offset(value, 0) - 1;
+    out->noted_ms = subscription_offset(value, 1);
+    out->topic = arena_slice(a, slice_after(value, (size_t)(comma + 1 - value.at)));
+    return uuid_from_hex(slice_after(name, 1), out->topic_id.bytes);
+}
+
+struct subscription_losses stored_subscription_losses(struct store *s, struct arena *a)
+{
+    ARRAY_OF(struct subscription_loss) found = { 0 };
+    if (store_feature_level(s) < FEATURE_LEVEL_8) return (struct subscription_losses){ 0 };
+    struct sql q = SQL_QUERY(s, "SELECT c.topic_id, t.name, c.name, c.value FROM topic_configs c"
+                                " CROSS JOIN topics t USING (topic_id)"
+                                " WHERE c.name GLOB '" LOSS_PREFIX "*' AND t.state = 0"
+                                " ORDER BY c.topic_id, c.name");
+    while (sql_row(&q)) {
+        struct subscription_loss loss = { .queue_id = sql_uuid(&q) };
+        loss.queue = arena_slice(a, sql_text(&q));
+        struct slice name = sql_text(&q), value = sql_text(&q);
+        if (parse_loss(name, value, a, &loss)) ARRAY_APPEND(&found, loss);
+    }
+    sql_end(&q);
+    struct subscription_losses all = { arena_array(a, found.n, sizeof *all.at), found.n };
+    for (size_t i = 0; i < all.n; i++) all.at[i] = found.at[i];
+    ARRAY_FREE(&found);
+    return all;
 }

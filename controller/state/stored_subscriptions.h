@@ -26,6 +26,11 @@ struct slice stored_subscriptions_encode(struct stored_subscriptions_change chan
 /* False for a whole list. */
 bool stored_subscriptions_decode(struct slice value, struct stored_subscriptions_change *out);
 
+/* As subscriptions_change, for both of its lists. */
+enum status stored_subscriptions_result(struct slice list,
+                                        struct stored_subscriptions_change change, struct arena *a,
+                                        const char **out, struct err *why);
+
 /* Returns false if the entry is no such change. Otherwise it is applied, or the command is rejected. */
 bool stored_subscriptions_apply_change(struct applying *a, struct uuid queue_id,
                                        const struct config_entry *c);
@@ -57,5 +62,36 @@ struct subscribing_queues {
  * The arena must have no limit. */
 struct subscribing_queues stored_subscribers(struct store *s, struct slice topic, struct arena *a);
 size_t stored_subscribers_count(struct store *s, struct slice topic);
+/* Those that have earlier periods, unless a mirror still copies their settings. */
+struct subscribing_queues stored_subscribers_with_history(struct store *s, struct arena *a);
+
+/* ---- losses ---- */
+
+/* A note that a queue has missed records of a topic. It is a hidden setting of the queue, so it outlasts
+ * the topic and every restart. */
+struct subscription_loss {
+    struct uuid queue_id, topic_id;
+    struct slice queue, topic;
+    /* The numbers are stored. */
+    enum subscription_loss_cause {
+        SUBSCRIPTION_LOSS_DELETION = 0,   /* of the topic; it counts only once the topic is gone */
+        SUBSCRIPTION_LOSS_LOG_START = 1,  /* a trim or retention has passed the subscription */
+        SUBSCRIPTION_LOSS_UNREADABLE = 2, /* a body filter could not read the records */
+    } cause;
+    int64_t records; /* -1: unknown */
+    int64_t noted_ms;
+};
+
+struct subscription_losses {
+    struct subscription_loss *at;
+    size_t n;
+};
+
+enum { SUBSCRIPTION_LOSS_LISTED_MS = 24 * 3600 * 1000 };
+
+/* For a command that sets the queue's settings. It replaces a note with that topic and cause. The arenas
+ * of these two must have no limit. */
+struct config_entry subscription_loss_entry(const struct subscription_loss *loss, struct arena *a);
+struct subscription_losses stored_subscription_losses(struct store *s, struct arena *a);
 
 #endif

@@ -214,20 +214,20 @@ void share_topics_keep_finished(struct share_topics *all, const struct share_top
 }
 
 void share_topics_open_feed(struct share_topics *all, const struct cluster *c,
-                            const struct cluster_topic *topic, int64_t start_offset)
+                            const struct cluster_topic *topic)
 {
-    const struct share_topic *known = find_id(all, topic->topic_id);
-    uint32_t known_n = known != NULL ? known->slots_n : 0;
+    struct share_topic *known = find_id(all, topic->topic_id);
+    uint32_t known_n = known != NULL && !known->is_deleting ? known->slots_n : 0;
+    if (known != NULL) known->is_deleting = false;
     struct share_topic *t = topic_of(all, c, topic);
-    ASSERT(!t->is_deleting);
-    struct share_slot opening = { .state = SHARE_SLOT_PENDING, .start_offset = start_offset };
+    struct share_slot opening = { .state = SHARE_SLOT_PENDING, .start_offset = SHARE_START_QUEUE };
     for (uint32_t i = known_n; i < t->slots_n; i++) slot_set(all, t, i, opening);
 }
 
 void share_topics_open_queue(struct share_topics *all, const struct cluster *c,
                              const struct cluster_topic *topic, int32_t partition)
 {
-    share_topics_open_feed(all, c, topic, SHARE_START_QUEUE);
+    share_topics_open_feed(all, c, topic);
     struct share_topic *t = find_id(all, topic->topic_id);
     ASSERT(partition >= 0 && (uint32_t)partition < t->slots_n);
     struct share_slot opening = { .state = SHARE_SLOT_PENDING, .start_offset = SHARE_START_QUEUE };
@@ -358,7 +358,6 @@ void share_topics_load(struct share_topics *all, const struct share_topics_value
     for (uint32_t i = 0; i < stored->deleting.n; i++) load_deleting(all, &stored->deleting.at[i]);
     for (uint32_t i = 0; i < stored->awaited.n; i++) add_awaited(all, stored->awaited.at[i]);
     all->state_epoch = stored->state_epoch;
-    all->queue_id = stored->queue_id;
     all->metadata_version = stored->metadata_version;
     all->is_dirty = all->needs_epoch = false;
 }
@@ -395,7 +394,6 @@ void share_topics_store(const struct share_topics *all, struct arena *a,
         .initialized.at = arena_array(a, n, sizeof *out->initialized.at),
         .deleting.at = arena_array(a, n, sizeof *out->deleting.at),
         .state_epoch = all->state_epoch,
-        .queue_id = all->queue_id,
         .metadata_version = all->metadata_version,
         .awaited = { .at = all->awaited.at, .n = (uint32_t)all->awaited.n },
     };

@@ -15,7 +15,6 @@ enum {
     SHARE_START_UNLESS_KNOWN = -1, /* by share.auto.offset.reset, unless the partition has state */
     SHARE_START_DEFAULT = -2,      /* by share.auto.offset.reset, replacing any state */
     SHARE_START_QUEUE = -3, /* at the beginning, unless the partition has state. Feature level 5. */
-    SHARE_START_FEED = -4,  /* at the end, unless the partition has state. Feature level 8. */
 };
 
 enum { SHARE_AWAITED_TOPICS_MAX = 256 }; /* more: the oldest is forgotten */
@@ -53,7 +52,6 @@ struct share_topics {
     int64_t state_epoch;       /* which the calls for all pending slots carry */
     uint64_t metadata_version; /* every topic here was created by this version of the metadata */
     uint64_t ready_version;    /* changes whenever the set of READY slots does */
-    struct uuid queue_id;      /* of a feed group: the queue that last subscribed, or zero */
     size_t pending_n, bytes;
     bool is_dirty;    /* it differs from the last record */
     bool needs_epoch; /* something new is pending, which the current epoch must not carry */
@@ -93,13 +91,13 @@ void share_topics_reset(struct share_topics *all, const struct cluster *c,
 void share_topics_keep_finished(struct share_topics *all, const struct share_topic *topic,
                                 int32_t partition, struct slice finished);
 /* Initializes a queue's partitions. The named one is asked even if it is READY, because a forced
- * recovery may have lost its state. The topic's state must not be being deleted. */
+ * recovery may have lost its state. */
 void share_topics_open_queue(struct share_topics *all, const struct cluster *c,
                              const struct cluster_topic *topic, int32_t partition);
-/* Gives the partitions that have no slot yet this start, which replaces no state. The topic's state must
- * not be being deleted. */
+/* Gives the partitions that have no slot yet SHARE_START_QUEUE. If the topic's state is being deleted, it
+ * takes that back, and the partitions that still have their state keep it. */
 void share_topics_open_feed(struct share_topics *all, const struct cluster *c,
-                            const struct cluster_topic *topic, int64_t start_offset);
+                            const struct cluster_topic *topic);
 void share_topics_delete(struct share_topics *all, const struct share_topic *topic);
 /* A change sets the topic's source offsets to 0. */
 void share_topics_set_provisional(struct share_topics *all, const struct share_topic *topic,

@@ -120,8 +120,6 @@ static struct list_offsets_request *request_new(const struct offsets *o, size_t 
     q->replica_id = -1;
     q->isolation_level = o->is_read_committed ? 1 : 0;
     q->counts_arrivals = o->counts_arrivals;
-    if (o->feed_queue != NULL) q->feed_queue = slice_of_text(o->feed_queue);
-    if (o->feed_change != NULL) q->feed_change = slice_of_text(o->feed_change);
     return q;
 }
 

@@ -25,8 +25,6 @@ struct offsets {
     uint64_t until_ms;      /* of offsets_see */
     bool is_read_committed; /* the end is the last stable offset; set it before the first request */
     bool counts_arrivals;   /* a time also finds the records that arrived since; likewise */
-    const char *feed_queue; /* the end is that queue's progress (proto/feed_request.h); likewise */
-    const char *feed_change; /* likewise */
     /* A leader is asked about all of its partitions at once. The results are kept in the arena, with
      * the place: one each for the end, the start and a time. */
     struct offsets_known known[3];

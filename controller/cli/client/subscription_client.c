@@ -1,28 +1,21 @@
 #include "controller/cli/client/subscription_client.h"
 
-#include <inttypes.h>
-
 #include "common/base/assert.h"
-#include "common/base/text.h"
 #include "common/security/copy_path.h"
 #include "controller/cli/client/activity_client.h"
 #include "controller/cli/client/admin.h"
 #include "controller/cli/client/configs.h"
 #include "controller/cli/client/groups.h"
-#include "controller/cli/client/offsets.h"
 #include "controller/cli/client/scratch.h"
 #include "controller/cli/client/share_groups.h"
-#include "proto/feed_request.h"
-#include "proto/gen/alter_share_group_offsets.h"
 #include "proto/gen/api.h"
 #include "proto/gen/cluster_status.h"
 #include "proto/gen/metadata.h"
 #include "proto/kafka_error.h"
 
 enum { OPERATION_APPEND = 2, OPERATION_SUBTRACT = 3 };
-enum { QUEUES_PER_REQUEST = 200, CLOSE_MS = 5000, PAUSE_MS = 20 };
+enum { QUEUES_PER_REQUEST = 200 };
 
-static const struct exchange alter_offsets = EXCHANGE(API_ALTER_SHARE_GROUP_OFFSETS, 0);
 static const struct exchange describe_offsets = EXCHANGE(API_DESCRIBE_SHARE_GROUP_OFFSETS, 1);
 
 static const char *subject_of(struct cli *cli, const char *queue)
@@ -89,9 +82,17 @@ struct subscription_change subscription_change_of(const struct args *args,
     return change;
 }
 
-static int alter(struct cli *cli, const char *queue, int8_t operation, struct slice item,
-                 bool validate_only)
+static int alter(struct cli *cli, const char *queue, int8_t operation,
+                 const struct subscription_change *change, bool validate_only)
 {
+    /* A name with a separator would be read as several subscriptions, or as attributes. */
+    if (!topic_name_is_valid(change->to.topic))
+        return cli_fail(cli, CLI_USAGE, "%s is not a valid topic name",
+                        cli_name(cli, arena_text(&cli->arena, change->to.topic)));
+    struct slice item = slice_of_text(subscription_change_text(change, &cli->arena));
+    if (slice_is_null(item) || item.n > LIMIT_LONG_SETTING_BYTES)
+        return cli_fail(cli, CLI_FAILED, "the subscriptions of a queue can have at most %d bytes",
+                        LIMIT_LONG_SETTING_BYTES);
     struct incremental_alter_configs_config config = { slice_of_text(TOPIC_QUEUE_SUBSCRIPTIONS),
                                                        operation, item };
     struct incremental_alter_configs_resource resource = { CONFIG_RESOURCE_TOPIC,
@@ -100,191 +101,35 @@ static int alter(struct cli *cli, const char *queue, int8_t operation, struct sl
     return configs_alter(cli, &resource, validate_only, subject_of(cli, queue));
 }
 
-/* A name with a separator would be read as several subscriptions, or as attributes. */
-static int check_topic_name(struct cli *cli, struct slice topic)
+int subscription_apply(struct cli *cli, const char *queue, const struct subscription_change *change,
+                       bool validate_only)
 {
-    if (topic_name_is_valid(topic)) return CLI_DONE;
-    return cli_fail(cli, CLI_USAGE, "%s is not a valid topic name",
-                    cli_name(cli, arena_text(&cli->arena, topic)));
+    return alter(cli, queue, OPERATION_APPEND, change, validate_only);
 }
 
-static int append(struct cli *cli, const char *queue, const struct subscription_change *change,
-                  bool validate_only)
+int subscription_remove(struct cli *cli, const char *queue, const char *topic,
+                        enum subscription_removal removal, bool validate_only)
 {
-    struct slice item = slice_of_text(subscription_change_text(change, &cli->arena));
-    if (check_topic_name(cli, change->to.topic) != CLI_DONE) return CLI_USAGE;
-    if (slice_is_null(item) || item.n > LIMIT_LONG_SETTING_BYTES)
-        return cli_fail(cli, CLI_FAILED, "the subscriptions of a queue can have at most %d bytes",
-                        LIMIT_LONG_SETTING_BYTES);
-    return alter(cli, queue, OPERATION_APPEND, item, validate_only);
+    struct subscription_change change = { .to.topic = slice_of_text(topic), .removal = removal };
+    return alter(cli, queue, OPERATION_SUBTRACT, &change, validate_only);
 }
 
-int subscription_check(struct cli *cli, const char *queue, const struct subscription_change *change)
+int subscription_prepare_replay(struct cli *cli, struct brokers *b, const char *group,
+                                struct slice topic)
 {
-    return append(cli, queue, change, true);
-}
-
-/* The ends of all partitions, as `from` and `until` have them. */
-static int list_ends(struct offsets *o, struct slice *out)
-{
-    struct text t = { 0 };
-    int failed = CLI_DONE;
-    for (uint32_t i = 0, n = o->place.partitions_n; failed == CLI_DONE && i < n; i++) {
-        int64_t offset = 0;
-        failed = offsets_find(o, (int32_t)i, TIMESTAMP_LATEST, &offset);
-        text_add(&t, "%s%" PRId64, i > 0 ? "," : "", offset);
-    }
-    *out = t.n > 0 ? arena_slice(&o->cli->arena, slice_of(t.at, t.n)) : SLICE_NULL;
-    text_close(&t);
-    return failed;
-}
-
-/* The feed's progress may be left over from an earlier subscription, so it does not say where this one
- * begins. An open transaction may commit after that. */
-static int add_start(struct cli *cli, struct brokers *b, struct subscription_change *change)
-{
-    struct offsets o;
-    int failed = offsets_open(&o, cli, b, arena_text(&cli->arena, change->to.topic), -1);
-    o.is_read_committed = true;
-    if (failed == CLI_DONE) failed = list_ends(&o, &change->to.from);
-    change->named |= SUBSCRIPTION_FROM;
-    offsets_close(&o);
-    return failed;
-}
-
-/* How many records lie between the feed and those offsets. */
-static int count_waiting(struct offsets *feed, struct slice ends, int64_t *out)
-{
-    int failed = offsets_look(feed);
-    *out = 0;
-    for (int32_t i = 0; failed == CLI_DONE && (uint32_t)i < feed->place.partitions_n; i++) {
-        int64_t offset = 0, end = subscription_offset(ends, i);
-        failed = offsets_find(feed, i, TIMESTAMP_LATEST, &offset);
-        if (offset < end) *out += end - offset;
-    }
-    return failed;
-}
-
-/* Waits until the feed has passed the present ends of the topic, or is stalled before them. */
-static int await_feed(struct offsets *o, const char *queue, struct slice *ends, int64_t *waiting)
-{
-    struct loop *loop = &o->cli->loop;
-    uint64_t moved_ms = 0;
-    int failed = list_ends(o, ends);
-    o->feed_queue = queue;
-    for (int64_t previous = -1; failed == CLI_DONE; previous = *waiting) {
-        failed = count_waiting(o, *ends, waiting);
-        if (*waiting != previous) moved_ms = loop_now_ms(loop);
-        if (*waiting == 0 || loop_now_ms(loop) - moved_ms > FEED_STALLED_MS) break;
-        loop_pause(loop, PAUSE_MS);
-    }
-    return failed;
-}
-
-static int fail_stalled(const struct offsets *feed, int64_t waiting)
-{
-    return cli_fail(
-        feed->cli, CLI_FAILED,
-        "nothing was changed, because the subscription is stalled %" PRId64
-        " record%s behind; see flotilla cluster status, or give %s up with flotilla queue unsubscribe %s %s --drop-backlog",
-        waiting, waiting == 1 ? "" : "s", waiting == 1 ? "it" : "them", feed->feed_queue,
-        feed->topic);
-}
-
-int subscription_await(struct cli *cli, struct brokers *b, const char *queue, const char *topic)
-{
-    struct offsets o;
-    struct slice ends;
-    int64_t waiting = 0;
-    int failed = CLI_DONE;
-    offsets_see(&o, cli, b, topic, loop_now_ms(&cli->loop) + cli->timeout_ms);
-    /* The owner of a queue may leave a topic that it can no longer describe. */
-    if (o.place.partitions_n == 0)
-        cli_warn(
-            cli,
-            "cannot describe topic %s, so the queue will not get the records that still wait there",
-            cli_name(cli, topic));
-    else
-        failed = await_feed(&o, queue, &ends, &waiting);
-    if (failed == CLI_DONE && waiting > 0) failed = fail_stalled(&o, waiting);
-    offsets_close(&o);
-    return failed;
-}
-
-/* The setting has room for only one earlier filter, and for no earlier envelope. */
-int subscription_prepare(struct cli *cli, struct brokers *b, const char *queue,
-                         const struct subscription *stored, struct subscription_change *change)
-{
-    struct offsets o;
-    struct slice ends = SLICE_NULL;
-    int64_t waiting = 0;
-    int failed = offsets_open(&o, cli, b, arena_text(&cli->arena, stored->topic), -1);
-    if (failed == CLI_DONE) failed = await_feed(&o, queue, &ends, &waiting);
-    change->to.until = waiting > 0 ? ends : SLICE_NULL;
-    change->named |= SUBSCRIPTION_UNTIL;
-    if (failed == CLI_DONE && waiting > 0 && change->to.has_envelope == stored->has_envelope)
-        failed = count_waiting(&o, stored->until, &waiting);
-    if (failed == CLI_DONE && waiting > 0) failed = fail_stalled(&o, waiting);
-    offsets_close(&o);
-    return failed;
-}
-
-/* The records that are written afterwards get the new filter. A concurrent change makes it give up. */
-static void await_leaders(struct cli *cli, struct brokers *b, const char *queue,
-                          const struct subscription_change *change)
-{
-    struct offsets o;
-    int64_t ignored;
-    offsets_see(&o, cli, b, arena_text(&cli->arena, change->to.topic),
-                loop_now_ms(&cli->loop) + FEED_STALLED_MS);
-    o.feed_queue = queue;
-    o.feed_change = subscription_change_text(change, &cli->arena);
-    for (uint32_t i = 0; i < o.place.partitions_n && loop_now_ms(&cli->loop) < o.until_ms; i++)
-        offsets_ask(&o, (int32_t)i, TIMESTAMP_LATEST, &ignored);
-    offsets_close(&o);
-}
-
-int subscription_apply(struct cli *cli, struct brokers *b, const char *queue,
-                       const struct subscription_change *change)
-{
-    struct offset_commit_partition open = { .committed_offset = FEED_OFFSET_OPEN };
-    struct offset_commit_topic topic = { .name = change->to.topic,
-                                         .partitions = { .at = &open, .n = 1 } };
-    struct subscription_change whole = *change;
-    int failed = subscription_check(cli, queue, change);
-    if (failed == CLI_DONE && !change->must_exist)
-        failed = share_groups_reset(cli, b, feed_group_of(cli, queue), &topic);
-    if (failed == CLI_DONE && !change->must_exist) failed = add_start(cli, b, &whole);
-    if (failed == CLI_DONE) failed = append(cli, queue, &whole, false);
-    if (failed == CLI_DONE && change->must_exist && (change->named & SUBSCRIPTION_CONTENT) != 0)
-        await_leaders(cli, b, queue, change);
-    return failed;
-}
-
-/* The coordinator refuses until its metadata lacks the subscription. If this fails, it deletes the progress
- * later. */
-static void close_feed(struct cli *cli, struct brokers *b, const char *queue, struct slice topic)
-{
-    const char *group = feed_group_of(cli, queue);
-    struct alter_share_group_offsets_partition close = { .start_offset = FEED_OFFSET_CLOSE };
-    struct alter_share_group_offsets_topic asked = { topic, { .at = &close, .n = 1 } };
-    struct alter_share_group_offsets_request q = { slice_of_text(group), { .at = &asked, .n = 1 } };
-    struct group_question ask = { group, &alter_offsets, .request = &q };
-    for (uint64_t until_ms = loop_now_ms(&cli->loop) + CLOSE_MS; loop_now_ms(&cli->loop) < until_ms;
-         loop_pause(&cli->loop, PAUSE_MS)) {
-        struct alter_share_group_offsets_response r = { .error_code = KAFKA_REQUEST_TIMED_OUT };
-        (void)groups_peek(cli, b, &ask, &r);
-        if (!failure_is_passing(exchange_first_error(&alter_offsets, &r).code)) return;
-    }
-}
-
-int subscription_remove(struct cli *cli, struct brokers *b, const char *queue, struct slice topic,
-                        bool validate_only)
-{
-    int failed = check_topic_name(cli, topic);
-    if (failed == CLI_DONE) failed = alter(cli, queue, OPERATION_SUBTRACT, topic, validate_only);
-    if (failed == CLI_DONE && !validate_only) close_feed(cli, b, queue, topic);
-    return failed;
+    struct slice queue = queue_name_before(slice_of_text(group), FEED_GROUP_SUFFIX);
+    struct configs_query query = { CONFIG_RESOURCE_TOPIC, queue, .key = TOPIC_QUEUE_SUBSCRIPTIONS };
+    struct describe_configs_result_array r;
+    /* The reset itself reports a missing permission or broker. */
+    if (queue.n == 0 ||
+        configs_ask(b, BROKERS_IN_TURN, query, cli->timeout_ms, &cli->arena, &r, NULL) !=
+            STATUS_OK ||
+        r.n != 1 ||
+        subscriptions_periods(configs_value(r.at, TOPIC_QUEUE_SUBSCRIPTIONS), topic, &cli->arena)
+                .n < 2)
+        return CLI_DONE;
+    return subscription_remove(cli, arena_text(&cli->arena, queue), arena_text(&cli->arena, topic),
+                               SUBSCRIPTION_REMOVE_HISTORY, false);
 }
 
 /* ---- showing ---- */
@@ -332,7 +177,7 @@ static struct subscriptions wanted_of(struct search *s, const struct describe_co
     struct subscriptions all = { 0 }, wanted;
     (void)subscriptions_parse(configs_value(queue, TOPIC_QUEUE_SUBSCRIPTIONS), &s->cli->arena, &all,
                               NULL);
-    wanted = (struct subscriptions){ all.at, 0 };
+    wanted = (struct subscriptions){ .at = all.at };
     for (size_t i = 0; i < all.n; i++)
         if (s->topic == NULL || slice_equal_text(all.at[i].topic, s->topic) ||
             (s->is_either_end && slice_equal_text(queue->name, s->topic)))

@@ -16,21 +16,15 @@ bool subscription_filters_equal(struct slice a, struct slice b);
  * is NULL for a new subscription. It sends no request. */
 struct subscription_change subscription_change_of(const struct args *args,
                                                   const struct subscription *stored);
-/* The controllers check all that subscription_apply would do, and change nothing. */
-int subscription_check(struct cli *cli, const char *queue,
-                       const struct subscription_change *change);
-/* Subscribes from the topic's end, or changes the named attributes. It is safe to repeat. */
-int subscription_apply(struct cli *cli, struct brokers *b, const char *queue,
-                       const struct subscription_change *change);
-/* Before a removal: waits until the queue has what the topic holds now, and fails if the subscription is
- * stalled. */
-int subscription_await(struct cli *cli, struct brokers *b, const char *queue, const char *topic);
-/* The same before a change of SUBSCRIPTION_CONTENT, except that a stalled backlog can keep its filter. */
-int subscription_prepare(struct cli *cli, struct brokers *b, const char *queue,
-                         const struct subscription *stored, struct subscription_change *change);
-/* Also forgets the subscription's progress. It is safe to repeat. */
-int subscription_remove(struct cli *cli, struct brokers *b, const char *queue, struct slice topic,
-                        bool validate_only);
+/* Subscribes from the topic's end, or changes the named attributes. Both are safe to repeat. */
+int subscription_apply(struct cli *cli, const char *queue, const struct subscription_change *change,
+                       bool validate_only);
+int subscription_remove(struct cli *cli, const char *queue, const char *topic,
+                        enum subscription_removal removal, bool validate_only);
+/* Before a reset of a share group. A feed group's replay then gets the current filter, except for a
+ * backlog that still waits under an earlier one. */
+int subscription_prepare_replay(struct cli *cli, struct brokers *b, const char *group,
+                                struct slice topic);
 
 /* One subscription as JSON, without its lag. */
 json_t *subscription_tree(struct slice queue, const struct subscription *s);

@@ -88,7 +88,7 @@ def test_a_queue_gets_the_matching_records_from_its_subscription_until_it_unsubs
     assert stored(cluster, "invoices") != ""
     assert cluster.run("queue", "unsubscribe", "invoices", "orders").stderr == ""
     assert cluster.run("queue", "unsubscribe", "invoices", "orders").returncode == 4
-    assert "invoices.sqs-feed" not in cluster.flotilla("group", "list")
+    eventually("its progress is deleted", lambda: "invoices.sqs-feed" not in cluster.flotilla("group", "list"))
     produce(cluster, "orders", "between", "--header", "kind=paid")
     cluster.flotilla("queue", "subscribe", "invoices", "orders")
     produce(cluster, "orders", "after")
@@ -109,6 +109,15 @@ def test_a_repeat_changes_nothing_and_a_change_keeps_the_other_attributes(cluste
     assert "--filter is empty" in refusal(cluster, "queue", "subscribe", "review", "sales", "--filter", "")
     assert subscribe("--filter", "{}", "--filter-on", "headers") == "changed"
     assert stored(cluster, "review") == "sales"
+
+
+def test_a_body_filter_is_refused_for_a_topic_whose_schema_is_no_json(cluster, tmp_path):
+    create(cluster, "typed", "avro")
+    (tmp_path / "s.avsc").write_text('{"type": "record", "name": "R", "fields": []}')
+    cluster.flotilla("schema", "register", tmp_path / "s.avsc", "--subject", "avro-value")
+    assert "values are Avro" in refusal(cluster, "queue", "subscribe", "typed", "avro", "--filter", PAID, "--filter-on", "body")
+    cluster.flotilla("queue", "subscribe", "typed", "avro", "--filter", PAID)
+    assert "values are Avro" in refusal(cluster, "queue", "subscribe", "typed", "avro", "--filter-on", "body")
 
 
 def test_what_cannot_be_subscribed_is_refused_with_its_cause_and_stores_nothing(cluster):
@@ -201,7 +210,6 @@ def test_a_subscriber_needs_both_ends_and_a_denied_owner_is_replaced_by_a_repeat
         certs = {user: cluster.issue_user(user) for user in ("ann", "bob")}
         for user in certs:
             grant("add", user, "alter-configs", "--topic", "jobs")
-            grant("add", user, "read", "--group", "jobs.sqs-feed")
         assert "Read permission on topic 'orders'" in subscribe("ann").stderr
         grant("add", "ann", "read", "--topic", "orders")
         assert "Write permission on topic 'jobs'" in subscribe("ann").stderr

@@ -153,7 +153,7 @@ def test_a_delayed_message_outlasts_its_subscription_and_is_counted(sns, sqs, na
     arn = subscribe(sns, name, name, **RAW)
     sns.publish(TopicArn=topic_arn(name), Message="late")
     sns.unsubscribe(SubscriptionArn=arn)
-    assert attributes(sqs, name)["ApproximateNumberOfMessagesDelayed"] == "1"
+    eventually("it is forwarded", lambda: attributes(sqs, name)["ApproximateNumberOfMessagesDelayed"] == "1")
 
 
 def test_a_full_queue_gets_its_backlog_under_the_filter_of_its_time(cluster, sns, sqs, name):
@@ -165,10 +165,17 @@ def test_a_full_queue_gets_its_backlog_under_the_filter_of_its_time(cluster, sns
             sns.publish(TopicArn=topic_arn(name), Message=when + v, MessageAttributes=string_attributes(v=v))
         sns.set_subscription_attributes(SubscriptionArn=arn, AttributeName="FilterPolicy",
                                         AttributeValue='{"v": ["2"]}')
-    assert "--drop-backlog" in error_of(sns.delete_topic, TopicArn=topic_arn(name))
+    # SNS sets one attribute in each call, and the state between the two must not last.
+    for attribute, value in (("FilterPolicyScope", "MessageBody"), ("FilterPolicy", '{"w": [3]}'),
+                             ("RawMessageDelivery", "false"), ("RawMessageDelivery", "true")):
+        sns.set_subscription_attributes(SubscriptionArn=arn, AttributeName=attribute, AttributeValue=value)
+    sns.publish(TopicArn=topic_arn(name), Message='{"w": 3}')
+    sns.set_subscription_attributes(SubscriptionArn=arn, AttributeName="RawMessageDelivery", AttributeValue="false")
+    sns.unsubscribe(SubscriptionArn=arn)
+    assert not sns.list_subscriptions_by_topic(TopicArn=topic_arn(name))["Subscriptions"]
     cluster.flotilla("topic", "config", name, "--set", "retention.bytes=-1")
     sns.delete_topic(TopicArn=topic_arn(name))
-    assert bodies(receive(sqs, name, 3)) == ["after2", "before1", "full"]
+    assert bodies(receive(sqs, name, 4)) == ["after2", "before1", "full", '{"w": 3}']
 
 
 def test_an_envelope_names_its_topic_after_the_cli_has_subscribed(cluster, sns, sqs, name):

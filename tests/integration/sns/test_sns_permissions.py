@@ -10,7 +10,7 @@ from servers.sqs_clients import bodies, error_of, receive, sqs_client
 from servers.sqs_cluster import SqsCluster
 
 NUMBERS = itertools.count()
-SUBSCRIBER = "read:{}.sns read:{}.sqs-feed write:{} alter-configs:{}"
+SUBSCRIBER = "read:{}.sns write:{} alter-configs:{}"
 CASES = {
     "publish": ("publish", "TopicArn", {"Message": "job"}, "write:{}.sns"),
     "rename": ("set_topic_attributes", "TopicArn", {"AttributeName": "DisplayName", "AttributeValue": "a"},
@@ -19,7 +19,7 @@ CASES = {
     "inspect": ("get_subscription_attributes", "SubscriptionArn", {}, "describe:{}.sns describe-configs:{}"),
     "change": ("set_subscription_attributes", "SubscriptionArn",
                {"AttributeName": "RawMessageDelivery", "AttributeValue": "true"}, SUBSCRIBER),
-    "leave": ("unsubscribe", "SubscriptionArn", {}, "read:{}.sns read:{}.sqs-feed alter-configs:{}"),
+    "leave": ("unsubscribe", "SubscriptionArn", {}, "read:{}.sns alter-configs:{}"),
 }
 
 
@@ -29,8 +29,7 @@ class SecureSnsCluster(SqsCluster, SecureCluster):
         name = f"user{next(NUMBERS)}"
         self.flotilla("user", "create", name, stdin="a long password\n")
         for operation, resource, *options in (grant.split(":") for grant in grants):
-            kind = "--group" if resource.endswith(".sqs-feed") else "--topic"
-            self.flotilla("acl", "add", name, "--operation", operation, kind, resource, *options)
+            self.flotilla("acl", "add", name, "--operation", operation, "--topic", resource, *options)
         key = self.ask("user", "key", "create", name)
         sns, sqs = (sqs_client(self.endpoint(), key["access_key_id"], key["secret_access_key"], service=service)
                     for service in ("sns", "sqs"))

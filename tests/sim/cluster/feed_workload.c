@@ -8,7 +8,9 @@
  * F6  Retention never passes a subscription of an SNS topic, and compaction passes none. The scenarios check
  *     the latter.
  * F7  A record that is acknowledged before a change of the filter, or before Unsubscribe, gets the
- *     earlier filter. One that is written after that call has returned gets the later one. That holds for a queue with a delay too. */
+ *     earlier filter. One that is written after that call has returned gets the later one. That holds
+ *     through every entrance, for a queue with a delay, and for a full one, whose changes do not wait.
+ * F8  Deleting a topic loses no acknowledged record of a subscription that is not stalled. */
 #include "tests/sim/cluster/feed_workload.h"
 
 #include <inttypes.h>
@@ -17,9 +19,9 @@
 
 #include "common/config/sqs_queue.h"
 #include "common/config/staging_topic.h"
-#include "common/config/topic.h"
-#include "proto/feed_request.h"
-#include "proto/gen/alter_share_group_offsets.h"
+#include "common/config/subscriptions.h"
+#include "proto/config_resource.h"
+#include "proto/gen/incremental_alter_configs.h"
 #include "proto/kafka_error.h"
 #include "tests/sim/cluster/consumed_log.h"
 #include "tests/sim/cluster/share_admin.h"
@@ -34,11 +36,16 @@
 enum { KINDS = 3, WRITERS_MAX = 26, CLIENTS_MAX = 6, PATIENCE_MS = 120000, RESUBSCRIBE_MS = 300 };
 enum { PERIODS_MAX = 32, DELAY_MS = 4000 };
 
-enum queue { ALL, LATE, NONE, FULL, SHIFTING };
-const char *const feed_queue_names[FEED_QUEUES] = {
-    "feed-all",  "feed-late",     "feed-none",
-    "feed-full", "feed-shifting", ("feed-shifting" SQS_STAGING_SUFFIX)
-};
+/* The last two change their subscriptions together. JAMMED is full, like FULL. */
+enum queue { ALL, LATE, NONE, FULL, JAMMED, SHIFTING };
+enum entrance { BY_COMMAND, BY_SETTING, BY_LIST_CHANGE, ENTRANCES };
+const char *const feed_queue_names[FEED_QUEUES] = { "feed-all",
+                                                    "feed-late",
+                                                    "feed-none",
+                                                    "feed-full",
+                                                    "feed-jammed",
+                                                    "feed-shifting",
+                                                    ("feed-shifting" SQS_STAGING_SUFFIX) };
 static const struct {
     const char *filter;
     unsigned kinds; /* a bit for each that matches */
@@ -99,7 +106,21 @@ static void ignore_response(struct kafka_request *r, enum status result, struct 
 {
 }
 
-/* It asks any broker, and so reaches the coordinator now and then. */
+enum { OPERATION_APPEND = 2, OPERATION_SUBTRACT = 3 };
+
+static void begin_list_change(struct feed_workload *w, struct kafka_request *r, enum queue queue,
+                              int8_t operation, const char *items, struct writer *bytes)
+{
+    struct incremental_alter_configs_config config = { slice_of_text(TOPIC_QUEUE_SUBSCRIPTIONS),
+                                                       operation, slice_of_text(items) };
+    struct incremental_alter_configs_resource resource = { CONFIG_RESOURCE_TOPIC,
+                                                           slice_of_text(feed_queue_names[queue]),
+                                                           { .at = &config, .n = 1 } };
+    struct incremental_alter_configs_request q = { .resources = { .at = &resource, .n = 1 } };
+    kafka_begin(w->client, r, draw(w, w->client->brokers_n), API_INCREMENTAL_ALTER_CONFIGS, bytes);
+    incremental_alter_configs_request_encode(bytes, r->version, &q);
+}
+
 static void resubscribe(void *arg)
 {
     struct feed_workload *w = arg;
@@ -109,17 +130,9 @@ static void resubscribe(void *arg)
     }
     sim_at(flotilla_sim(w->f), RESUBSCRIBE_MS, resubscribe, w);
     if (w->resubscribe.is_running) return;
-    char group[32];
-    snprintf(group, sizeof group, "%s" FEED_GROUP_SUFFIX, feed_queue_names[draw(w, FULL)]);
-    struct alter_share_group_offsets_partition partition = { .start_offset = FEED_OFFSET_OPEN };
-    struct alter_share_group_offsets_topic topic = { .name = slice_of_text(topics[draw(w, 2)]),
-                                                     .partitions = { .at = &partition, .n = 1 } };
-    struct alter_share_group_offsets_request q = { .group_id = slice_of_text(group),
-                                                   .topics = { .at = &topic, .n = 1 } };
     struct writer bytes;
-    kafka_begin(w->client, &w->resubscribe, draw(w, w->client->brokers_n),
-                API_ALTER_SHARE_GROUP_OFFSETS, &bytes);
-    alter_share_group_offsets_request_encode(&bytes, w->resubscribe.version, &q);
+    begin_list_change(w, &w->resubscribe, (enum queue)draw(w, FULL), OPERATION_APPEND,
+                      topics[draw(w, 2)], &bytes);
     kafka_send(&w->resubscribe, &bytes, KAFKA_ANSWER_MS, ignore_response);
 }
 
@@ -153,19 +166,84 @@ static void subscribe(struct feed_workload *w, enum queue queue)
             filters[queue].filter);
 }
 
-/* A command that fails may have taken effect. */
-static void shift_subscription(struct feed_workload *w, const char *topic, unsigned kinds)
+struct list_change {
+    struct kafka_request request;
+    bool has_succeeded;
+};
+
+static void on_list_changed(struct kafka_request *r, enum status result, struct reader *body)
+{
+    struct incremental_alter_configs_response a;
+    struct arena arena;
+    if (result != STATUS_OK) return;
+    arena_init(&arena, SIZE_MAX);
+    incremental_alter_configs_response_decode(body, r->version, &arena, &a);
+    CONTAINER_OF(r, struct list_change, request)->has_succeeded =
+        reader_ok(body) && a.responses.n == 1 && a.responses.at->error_code == KAFKA_NONE;
+    arena_close(&arena);
+}
+
+static bool has_list_change_ended(void *change)
+{
+    return !((const struct list_change *)change)->request.is_running;
+}
+
+static bool shift_by_list_change(struct feed_workload *w, enum queue queue, int8_t operation,
+                                 const char *items)
+{
+    struct list_change change = { 0 };
+    struct writer bytes;
+    begin_list_change(w, &change.request, queue, operation, items, &bytes);
+    kafka_send(&change.request, &bytes, KAFKA_ANSWER_MS, on_list_changed);
+    if (!flotilla_run_until(w->f, has_list_change_ended, &change, PATIENCE_MS))
+        FAIL(w, "a request never ends");
+    if (!change.has_succeeded) flotilla_run(w->f, RESUBSCRIBE_MS);
+    return change.has_succeeded;
+}
+
+static bool shift_by_command(struct feed_workload *w, const char *queue, const char *filter)
 {
     enum { EXIT_NOT_FOUND = 4 };
-    const char *queue = feed_queue_names[SHIFTING];
-    uint64_t end_ms = sim_now_ms(flotilla_sim(w->f)) + PATIENCE_MS;
-    for (int status = -1; status != 0 && !(kinds == 0 && status == EXIT_NOT_FOUND);) {
-        if (sim_now_ms(flotilla_sim(w->f)) > end_ms) FAIL(w, "%s", w->op.error);
-        status = kinds == 0
-                     ? operator_runs(&w->op, "queue unsubscribe %s %s --yes", queue, topic)
-                     : operator_runs(&w->op, "queue subscribe %s %s --filter {\"kind\":[\"%d\"]}",
-                                     queue, topic, __builtin_ctz(kinds));
+    for (size_t i = 0; i < sizeof topics / sizeof *topics; i++) {
+        int status = filter == NULL
+                         ? operator_runs(&w->op, "queue unsubscribe %s %s --yes", queue, topics[i])
+                         : operator_runs(&w->op, "queue subscribe %s %s --filter %s", queue,
+                                         topics[i], filter);
+        if (status != 0 && !(filter == NULL && status == EXIT_NOT_FOUND)) return false;
     }
+    return true;
+}
+
+static bool try_shift(struct feed_workload *w, enum queue queue, unsigned kinds)
+{
+    const char *name = feed_queue_names[queue];
+    char filter[32], list[128];
+    snprintf(filter, sizeof filter, "{\"kind\":[\"%d\"]}", kinds != 0 ? __builtin_ctz(kinds) : 0);
+    snprintf(list, sizeof list, FEED_EVENTS "?filter=%s;" FEED_NEWS "?filter=%s", filter, filter);
+    switch ((enum entrance)draw(w, ENTRANCES)) {
+    case BY_COMMAND: return shift_by_command(w, name, kinds != 0 ? filter : NULL);
+    case BY_SETTING:
+        return (kinds != 0
+                    ? operator_runs(&w->op,
+                                    "topic config %s --set " TOPIC_QUEUE_SUBSCRIPTIONS "=%s", name,
+                                    list)
+                    : operator_runs(&w->op, "topic config %s --unset " TOPIC_QUEUE_SUBSCRIPTIONS,
+                                    name)) == 0;
+    default:
+        return kinds != 0
+                   ? shift_by_list_change(w, queue, OPERATION_APPEND, list)
+                   : shift_by_list_change(w, queue, OPERATION_SUBTRACT, FEED_EVENTS ";" FEED_NEWS);
+    }
+}
+
+/* An attempt that fails may have taken effect. */
+static void shift_subscriptions(struct feed_workload *w, enum queue queue, unsigned kinds)
+{
+    uint64_t end_ms = sim_now_ms(flotilla_sim(w->f)) + PATIENCE_MS;
+    while (!try_shift(w, queue, kinds))
+        if (sim_now_ms(flotilla_sim(w->f)) > end_ms)
+            FAIL(w, "F7: the subscriptions of %s cannot be changed: %s", feed_queue_names[queue],
+                 w->op.error);
 }
 
 void feed_workload_shift(struct feed_workload *w)
@@ -175,8 +253,7 @@ void feed_workload_shift(struct feed_workload *w)
     while (kinds == earlier) kinds = (1U << draw(w, KINDS + 1)) >> 1;
     for (struct stream *s = w->streams; s < w->streams + w->streams_n; s++)
         s->periods[w->period].end = kafka_writer_acked(s->writer);
-    for (size_t i = 0; i < sizeof topics / sizeof *topics; i++)
-        shift_subscription(w, topics[i], kinds);
+    for (enum queue q = JAMMED; q <= SHIFTING; q++) shift_subscriptions(w, q, kinds);
     w->period_kinds[++w->period] = kinds;
     for (struct stream *s = w->streams; s < w->streams + w->streams_n; s++) {
         s->periods[w->period].first = kafka_writer_written(s->writer);
@@ -199,7 +276,8 @@ struct feed_workload *feed_workload_new(struct flotilla *f, const char *topic_co
         RUN(w,
             "topic create %s --partitions 1 --wait --config " TOPIC_QUEUE_GROUP
             "=%s.sqs --config " TOPIC_QUEUE_RETENTION "=true --config retention.bytes=%d%s",
-            feed_queue_names[q], feed_queue_names[q], q == FULL ? 1 : -1, topic_config);
+            feed_queue_names[q], feed_queue_names[q], q == FULL || q == JAMMED ? 1 : -1,
+            topic_config);
     RUN(w, "topic create %s --partitions 1 --wait --config " STAGING_DELIVER_TO "=%s",
         feed_queue_names[SHIFTING + 1], feed_queue_names[SHIFTING]);
     RUN(w, "topic config %s --set " SQS_SETTING_DELAY "=%d", feed_queue_names[SHIFTING], DELAY_MS);
@@ -370,18 +448,18 @@ static uint64_t check_shifting_stream(struct feed_workload *w, const struct cons
     return missing < written ? missing : UINT64_MAX;
 }
 
-static void await_shifting_queue(struct feed_workload *w)
+static void await_shifting_queue(struct feed_workload *w, enum queue queue)
 {
     uint64_t end_ms = sim_now_ms(flotilla_sim(w->f)) + PATIENCE_MS;
     for (size_t i = 0; i < w->streams_n;) {
         uint64_t missing = UINT64_MAX;
         struct consumed_log log =
-            consumed_log_read(w->client, feed_queue_names[SHIFTING], 0, ISOLATION_UNCOMMITTED);
+            consumed_log_read(w->client, feed_queue_names[queue], 0, ISOLATION_UNCOMMITTED);
         while (i < w->streams_n && (missing = check_shifting_stream(w, &log, i)) == UINT64_MAX) i++;
         consumed_log_close(&log);
         if (missing != UINT64_MAX && sim_now_ms(flotilla_sim(w->f)) > end_ms)
-            FAIL(w, "F7: the queue lacks %c/%" PRIu64 ", which matched the filter of its time",
-                 (int)('a' + i), missing);
+            FAIL(w, "F7: %s lacks %c/%" PRIu64 ", which matched the filter of its time",
+                 feed_queue_names[queue], (int)('a' + i), missing);
         if (missing != UINT64_MAX) flotilla_run(w->f, DELAY_MS);
     }
 }
@@ -395,10 +473,32 @@ uint64_t feed_workload_judge(struct feed_workload *w)
     if (!kafka_writer_run(w->streams[w->streams_n - 1].writer, 10, PATIENCE_MS))
         FAIL(w, "F3: a writer makes no progress");
     feed_workload_pause(w);
-    await_shifting_queue(w);
+    await_shifting_queue(w, SHIFTING);
     uint64_t messages = 0;
     for (enum queue q = ALL; q < FULL; q++) messages += await_queue(w, q, "F3");
     check_stalled_subscription(w);
+    RUN(w, "topic config %s --set retention.bytes=-1", feed_queue_names[JAMMED]);
+    await_shifting_queue(w, JAMMED);
     RUN(w, "topic config %s --set retention.bytes=-1", feed_queue_names[FULL]);
     return messages + await_queue(w, FULL, "F1");
+}
+
+void feed_workload_judge_deletion(struct feed_workload *w)
+{
+    uint64_t messages, ends[WRITERS_MAX] = { 0 };
+    RUN(w, "topic config %s --set retention.bytes=1", feed_queue_names[FULL]);
+    feed_workload_resume(w, w->f, FEED_MOVE_PLANNED);
+    flotilla_run(w->f, DELAY_MS);
+    feed_workload_pause(w);
+    if (check_queue(w, FULL, &messages)) FAIL(w, "F8: the queue has no backlog");
+    RUN(w, "topic config %s --set retention.bytes=-1", feed_queue_names[FULL]);
+    RUN(w, "topic delete " FEED_EVENTS " " FEED_NEWS " --yes");
+    struct consumed_log log =
+        consumed_log_read(w->client, feed_queue_names[FULL], 0, ISOLATION_UNCOMMITTED);
+    for (size_t i = 0; i < log.records.n; i++)
+        check_message(w, FULL, log.records.at[i].value, ends);
+    consumed_log_close(&log);
+    for (size_t i = 0; i < w->streams_n; i++)
+        if (next_expected(&w->streams[i], FULL, ends[i]) != UINT64_MAX)
+            FAIL(w, "F8: the deletion has lost a record of writer %c", (int)('a' + i));
 }

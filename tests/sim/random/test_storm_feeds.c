@@ -2,6 +2,7 @@
  * more seeds:
  *
  *     SIM_SEEDS=500 build/release/tests/sim_storm_feeds */
+#include "broker/metadata/cluster_subscriptions.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/feed_workload.h"
 #include "tests/sim/cluster/restore_story.h"
@@ -63,6 +64,7 @@ static void kill_leaders(void *arg, uint64_t seed)
     struct feed_workload *w = feed_workload_new(f, "");
     kill_some_leaders(w, f, 12);
     assert_true(feed_workload_judge(w) > 500);
+    feed_workload_judge_deletion(w);
     feed_workload_free(w);
     flotilla_free(f);
 }
@@ -78,6 +80,19 @@ static bool is_copied(const char *topic, int32_t partition)
     return end >= 0 && blocking_log_end(STANDBY->client, topic, partition) == end;
 }
 
+static bool are_subscriptions_copied(void)
+{
+    const struct cluster *source = flotilla_broker(PRIMARY->f, 1)->cluster;
+    for (size_t i = 0; i < FEED_QUEUES; i++) {
+        const char *queue = feed_queue_names[i];
+        if (!slice_equal(cluster_subscriptions_text(
+                             cluster_topic_by_name(source, slice_of_text(queue))),
+                         cluster_subscriptions_text(local_topic(queue))))
+            return false;
+    }
+    return true;
+}
+
 /* The full queue has a backlog in both topics during each switch. */
 static void switch_clusters(void *with_failover, uint64_t seed)
 {
@@ -89,7 +104,7 @@ static void switch_clusters(void *with_failover, uint64_t seed)
     if (with_failover != NULL) {
         /* A failover loses what is not copied. */
         EVENTUALLY(is_copied(FEED_EVENTS, 0) && is_copied(FEED_EVENTS, 1) &&
-                   is_copied(FEED_NEWS, 0));
+                   is_copied(FEED_NEWS, 0) && are_subscriptions_copied());
         clusters_cut(PRIMARY->f, STANDBY->f);
         require(STANDBY, "mirror failover m --yes");
         feed_workload_resume(w, STANDBY->f, FEED_MOVE_MAY_REPEAT);

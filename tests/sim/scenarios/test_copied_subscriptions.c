@@ -1,6 +1,6 @@
 /* Subscriptions across promotions, failovers, returns and restores. */
 #include "broker/context/context.h"
-#include "common/config/subscriptions.h"
+#include "broker/metadata/cluster_subscriptions.h"
 #include "common/storage/durable.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/blocking_client.h"
@@ -121,6 +121,33 @@ TEST(failover_delivers_the_records_whose_delivery_was_not_copied)
     run_at(TARGET, "mirror failover m" PATIENTLY);
     publish_orders(TARGET, 15, 5);
     expect_jobs_up_to(TARGET, "jobs", 20);
+}
+
+static bool has_no_current_filter_here(const char *queue)
+{
+    const struct subscription *s = cluster_subscription(local_topic(queue), "orders", &arena);
+    return s != NULL && s->filter.n == 0;
+}
+
+TEST(failover_judges_each_record_by_the_filter_of_its_time_although_the_progress_is_older)
+{
+    mirror_subscription("");
+    fill(SOURCE, "other", 1);
+    run_at(SOURCE, "queue subscribe jobs orders --filter {\"kind\":[\"none\"]}");
+    EVENTUALLY(local_topic("other") != NULL && !has_no_current_filter_here("jobs"));
+    steer(ALTER_MIRROR_ACTION_PAUSE, "other");
+    flotilla_run(TARGET->f, 3000);
+    /* Progress is copied only after all records that precede it. */
+    EVENTUALLY(blocking_produce_values(SOURCE->client, "other", 0, 1, 1) == 0);
+    publish_orders(SOURCE, 10, 5);
+    flotilla_run(SOURCE->f, 3000);
+    run_at(SOURCE, "queue subscribe jobs orders --filter {}");
+    EVENTUALLY(has_no_current_filter_here("jobs"));
+    flotilla_run(TARGET->f, 60000);
+    await_records(TARGET, "orders", 15);
+    kill_all(SOURCE);
+    run_at(TARGET, "mirror failover m" PATIENTLY);
+    expect_jobs_up_to(TARGET, "jobs", 10);
 }
 
 TEST(failover_before_any_progress_is_copied_delivers_nothing_that_precedes_the_subscription)

@@ -1,5 +1,6 @@
 /* What a subscription forwards, when it waits, and what the operator then sees. The invariants are
  * those of cluster/feed_workload.c. */
+#include "broker/metadata/cluster_subscriptions.h"
 #include "broker/share/share_impl.h"
 #include "common/config/sqs_queue.h"
 #include "common/config/staging_topic.h"
@@ -11,7 +12,7 @@
 #define HERE TARGET
 #define RUN(...) require(HERE, TEXT(__VA_ARGS__))
 
-enum { FORWARD_MS = 3000 };
+enum { FORWARD_MS = 3000, HOUR_MS = 3600000 };
 
 static struct sim_operator op;
 
@@ -164,7 +165,6 @@ TEST(a_subscription_that_a_kafka_client_writes_starts_at_the_end)
     begin_scene();
     publish("t", "a");
     RUN("topic config q --set " TOPIC_QUEUE_SUBSCRIPTIONS "=t");
-    expect_values("q", "");
     publish("t", "b");
     expect_values("q", "b");
 }
@@ -241,9 +241,10 @@ TEST(the_headers_of_a_publisher_neither_change_the_delay_nor_stall_the_subscript
     set_delay(10);
     RUN("queue subscribe q t");
     staged_send(HERE->client, "t",
-                (struct staged_record){
-                    .value = "a",
-                    .headers = { { HEADER_HALF, "g" }, { "Flotilla_delay_ms", "1" } } });
+                (struct staged_record){ .value = "a",
+                                        .headers = { { HEADER_HALF, "g" },
+                                                     { HEADER_CHECK_COUNT, "1" },
+                                                     { "Flotilla_delay_ms", "1" } } });
     expect_delayed("1");
     flotilla_run(HERE->f, 10000);
     expect_values("q", "a");
@@ -287,42 +288,108 @@ TEST(an_open_intent_is_not_repeated_when_its_queue_gets_a_delay)
     expect_values("q", "_ab");
 }
 
-static void expect_refusal_while_stalled(const char *command)
+static bool has_only_current_periods(const char *queue)
 {
-    if (operator_runs(&op, "%s", command) == 0) fail_msg("%s drops the backlog", command);
-    assert_non_null(strstr(op.error, "stalled 2 records behind"));
+    return strstr(TEXT("%.*s", (int)cluster_subscriptions_text(local_topic(queue)).n,
+                       (const char *)cluster_subscriptions_text(local_topic(queue)).at),
+                  "until=") == NULL;
 }
 
-TEST(the_backlog_of_a_stalled_subscription_keeps_its_filter)
+TEST(the_backlog_of_a_stalled_subscription_keeps_each_filter_and_a_replay_gets_the_last)
 {
     begin_scene();
     RUN("queue subscribe q t --filter {\"kind\":[\"a\"]}");
     fill_queue("q");
     publish("t", "a");
     flotilla_run(HERE->f, FORWARD_MS);
+    publish("t", "abc");
+    RUN("queue subscribe q t --filter {\"kind\":[\"b\"]}");
+    RUN("queue subscribe q t --filter {\"kind\":[\"b\"]}");
+    publish("t", "abc");
+    RUN("queue subscribe q t --filter {\"kind\":[\"c\"]}");
+    publish("t", "abc");
+    restart_broker(NULL); /* the leader forgets its matches */
+    flotilla_run(HERE->f, 2 * HOUR_MS);
+    RUN("topic config q --set retention.bytes=-1");
+    expect_values("q", "_aabc");
     publish("t", "a");
     RUN("queue subscribe q t --filter {\"kind\":[\"b\"]}");
-    RUN("queue subscribe q t --filter {\"kind\":[\"b\"]}");
-    publish("t", "ab");
-    expect_refusal_while_stalled("queue subscribe q t --filter {\"kind\":[\"c\"]}");
-    restart_broker(NULL); /* the leader forgets its matches */
-    RUN("topic config q --set retention.bytes=-1");
-    expect_values("q", "_aab");
-    RUN("queue subscribe q t --filter {\"kind\":[\"a\"]}");
     RUN("group reset q.sqs-feed t --to earliest --yes");
-    expect_values("q", "_aabaaa");
+    expect_values("q", "_aabcbbb");
+    RUN("queue subscribe q t --filter {\"kind\":[\"a\"]}");
+    assert_false(has_only_current_periods("q"));
+    flotilla_run(HERE->f, HOUR_MS + FORWARD_MS);
+    assert_true(has_only_current_periods("q"));
 }
 
-TEST(a_stalled_subscription_ends_only_if_its_backlog_is_given_up)
+TEST(a_stalled_subscription_ends_at_once_and_forwards_its_backlog_through_every_entrance)
+{
+    static const char *const ends[] = { "queue unsubscribe q t --yes",
+                                        ("topic config q --unset " TOPIC_QUEUE_SUBSCRIPTIONS),
+                                        ("topic config q --set " TOPIC_QUEUE_SUBSCRIPTIONS "=") };
+    begin_scene();
+    fill_queue("q");
+    for (size_t i = 0; i < sizeof ends / sizeof *ends; i++) {
+        RUN("topic config q --set " TOPIC_QUEUE_SUBSCRIPTIONS "=t");
+        publish("t", TEXT("%zu", i));
+        RUN("%s", ends[i]);
+        publish("t", "x");
+    }
+    restart_broker(NULL);
+    RUN("topic config q --set retention.bytes=-1");
+    expect_values("q", "_012");
+    EVENTUALLY(cluster_subscriptions_text(local_topic("q")).n == 0);
+    EVENTUALLY(share_state_next(&share_partition_of("t")->state, NULL) == NULL);
+}
+
+TEST(the_backlog_of_an_ended_subscription_can_be_given_up)
 {
     begin_scene();
     RUN("queue subscribe q t");
     fill_queue("q");
     publish("t", "ab");
-    expect_refusal_while_stalled("queue unsubscribe q t --yes");
+    RUN("queue unsubscribe q t --yes");
     RUN("queue unsubscribe q t --yes --drop-backlog");
+    RUN("queue subscribe q t");
+    publish("t", "c");
+    flotilla_run(HERE->f, FORWARD_MS);
     RUN("topic config q --set retention.bytes=-1");
-    expect_values("q", "_");
+    expect_values("q", "_c");
+}
+
+TEST(a_deletion_waits_for_a_subscription_that_moves_and_reports_one_that_is_stalled)
+{
+    begin_scene();
+    sqs_do(HERE, "CreateQueue", "slow");
+    RUN("queue subscribe q t");
+    RUN("queue subscribe slow t");
+    fill_queue("q");
+    fill_queue("slow");
+    publish("t", "ab");
+    flotilla_run(HERE->f, FORWARD_MS);
+    RUN("topic config slow --set retention.bytes=-1");
+    RUN("topic delete t --yes --wait");
+    expect_values("slow", "_ab");
+    flotilla_stop(HERE->f, CONTROLLER(1));
+    flotilla_start(HERE->f, CONTROLLER(1));
+    restart_broker(NULL);
+    assert_true(status_says("topic t was deleted before it had forwarded up to 2 records to its "
+                            "subscriber, queue q"));
+    assert_false(status_says("subscriber, queue slow"));
+}
+
+TEST(a_trim_that_passes_a_subscription_is_reported_also_after_a_restart)
+{
+    begin_scene();
+    RUN("queue subscribe q t");
+    fill_queue("q");
+    publish("t", "ab");
+    RUN("topic trim t --to end --yes");
+    EVENTUALLY(status_says("2 records that it had not forwarded to its subscriber, queue q"));
+    flotilla_run(HERE->f, FORWARD_MS);
+    restart_broker(NULL);
+    flotilla_run(HERE->f, FORWARD_MS);
+    assert_true(status_says("2 records that it had not forwarded to its subscriber, queue q"));
 }
 
 TEST(more_full_queues_than_ordinary_intents_delay_no_other_and_survive_a_restart)
@@ -387,6 +454,9 @@ TEST(records_that_a_body_filter_cannot_read_are_reported_until_it_reads_headers)
     publish("t", "ab");
     EVENTUALLY(status_says("at least 2 records of topic t whose value is no JSON object, first at "
                            "partition 0 offset 2"));
+    flotilla_run(HERE->f, FORWARD_MS);
+    restart_broker(NULL);
+    assert_true(status_says("at least 2 records of topic t whose value is no JSON object"));
     RUN("queue subscribe q t --filter-on headers");
     EVENTUALLY(!status_says("subscription_unreadable"));
     RUN("group reset q.sqs-feed t --to earliest --yes");

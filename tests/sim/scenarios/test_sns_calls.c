@@ -194,6 +194,26 @@ TEST(a_broker_that_lacks_a_new_subscription_does_not_report_its_end)
     end_sns();
 }
 
+TEST(a_broker_that_lacks_a_new_topic_does_not_report_its_deletion)
+{
+    begin_sns(1);
+    struct flotilla *f = sns_cluster.f;
+    const char *deletion = "Version=2010-03-31&TopicArn=arn:aws:sns:r:1:new&Action=DeleteTopic";
+    flotilla_settle(f, 60000);
+    sim_cut(flotilla_process(f, CONTROLLER(1)), flotilla_process(f, BROKER(3)), SIM_ONE_WAY);
+    struct sim_http *creation = start_form(1, SNS_FORM "CreateTopic&Name=new");
+    flotilla_run(f, 500);
+    struct sim_http *h = start_form(3, deletion);
+    flotilla_run(f, 1000);
+    sim_heal_all(flotilla_sim(f));
+    sim_http_wait(creation);
+    sim_http_free(creation);
+    if (finish_form(h) == NULL) retry_form(3, deletion);
+    flotilla_settle(f, 60000);
+    assert_null(strstr(retry_form(1, SNS_FORM "ListTopics"), ":new<"));
+    end_sns();
+}
+
 /* The queue's leader dies before the publication, so the message still waits when the call arrives. */
 static void publish_and_call(int number, const char *form)
 {

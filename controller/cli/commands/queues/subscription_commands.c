@@ -17,13 +17,7 @@ int run_queue_subscribe(struct cli *cli, const struct args *args)
     const struct subscription *stored = subscriptions_find(&all, slice_of_text(topic));
     struct subscription_change change = subscription_change_of(args, stored);
     change.must_exist = stored != NULL;
-    bool must_wait = stored != NULL &&
-                     (subscription_differences(stored, &change.to) & SUBSCRIPTION_CONTENT) != 0;
-    if (must_wait || args_is_dry_run(args)) failed = subscription_check(cli, queue, &change);
-    if (failed == CLI_DONE && !args_is_dry_run(args)) {
-        if (must_wait) failed = subscription_prepare(cli, b, queue, stored, &change);
-        if (failed == CLI_DONE) failed = subscription_apply(cli, b, queue, &change);
-    }
+    failed = subscription_apply(cli, queue, &change, args_is_dry_run(args));
     if (failed != CLI_DONE) return failed;
 
     bool is_changed = stored == NULL || subscription_differences(stored, &change.to) != 0;
@@ -58,6 +52,13 @@ static void warn_of_backlog(struct cli *cli, struct brokers *b, const char *queu
                  lag, lag == 1 ? "" : "s");
 }
 
+static bool has_earlier_period(const struct subscriptions *all, const char *topic)
+{
+    for (size_t i = 0; i < all->earlier_n; i++)
+        if (slice_equal_text(all->earlier[i].topic, topic)) return true;
+    return false;
+}
+
 int run_queue_unsubscribe(struct cli *cli, const struct args *args)
 {
     const char *queue = args_positional(args, 0), *topic = args_positional(args, 1);
@@ -67,21 +68,22 @@ int run_queue_unsubscribe(struct cli *cli, const struct args *args)
     if (b == NULL) return exit;
     int failed = subscriptions_of_queue(cli, queue, &all);
     if (failed != CLI_DONE) return failed;
-    if (subscriptions_find(&all, slice_of_text(topic)) == NULL)
+    bool drops_backlog = args_has(args, "drop-backlog");
+    if (subscriptions_find(&all, slice_of_text(topic)) == NULL &&
+        !(drops_backlog && has_earlier_period(&all, topic)))
         return cli_fail(cli, CLI_NOT_FOUND,
                         "queue %s does not subscribe to topic %s; see flotilla queue subscriptions",
                         queue, cli_name(cli, topic));
-    failed = subscription_remove(cli, b, queue, slice_of_text(topic), true);
+    enum subscription_removal removal =
+        drops_backlog ? SUBSCRIPTION_REMOVE_ALL : SUBSCRIPTION_REMOVE_CURRENT;
+    failed = subscription_remove(cli, queue, topic, removal, true);
     if (failed != CLI_DONE) return failed;
-    bool drops_backlog = args_has(args, "drop-backlog");
     if (drops_backlog) warn_of_backlog(cli, b, queue, topic);
     if (!args_is_dry_run(args)) {
         if (!confirm_for_topics(cli, args->positionals, 2, "Unsubscribe queue %s from topic %s?",
                                 queue, topic))
             return CLI_FAILED;
-        if (!drops_backlog) failed = subscription_await(cli, b, queue, topic);
-        if (failed == CLI_DONE)
-            failed = subscription_remove(cli, b, queue, slice_of_text(topic), false);
+        failed = subscription_remove(cli, queue, topic, removal, false);
         if (failed != CLI_DONE) return failed;
     }
     json_t *tree = json_pack("{s:s, s:s}", "queue", queue, "topic", topic);

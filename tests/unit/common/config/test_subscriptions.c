@@ -35,6 +35,24 @@ TEST(append_changes_only_the_named_attributes_and_keeps_the_topics_in_order)
     assert_false(subscriptions_have(slice_of_text(list), slice_of_text("a")));
 }
 
+TEST(a_change_with_offsets_leaves_an_earlier_period_until_its_history_is_removed)
+{
+    const char *list = changed("a;z", TOPIC_LIST_APPEND, "t?filter=1&from=5,0&until=5,0");
+    assert_string_equal(changed(list, TOPIC_LIST_APPEND, "t?filter=2&until=5,0"),
+                        "a;t?filter=2&from=5,0;z");
+    list = changed(list, TOPIC_LIST_APPEND, "t?filter=2&from=7,1&until=7,1");
+    assert_string_equal(changed(list, TOPIC_LIST_APPEND, "t?filter=2&until=8,1"), list);
+    list = changed(list, TOPIC_LIST_SUBTRACT, "t?until=9,1");
+    assert_string_equal(list, "a;t?filter=1&from=5,0&until=7,1;t?filter=2&from=5,0&until=9,1;z");
+    assert_true(subscriptions_have(slice_of_text(list), slice_of_text("t")));
+    assert_null(changed(list, TOPIC_LIST_APPEND, "~t?filter=3"));
+    assert_string_equal(changed(list, TOPIC_LIST_SUBTRACT, "t"), list);
+    assert_string_equal(changed(list, TOPIC_LIST_SUBTRACT, "t?remove=all"), "a;z");
+    assert_string_equal(changed(list, TOPIC_LIST_SUBTRACT, "t?remove=history&until=9,0"), list);
+    assert_string_equal(changed(list, TOPIC_LIST_SUBTRACT, "t?remove=history&until=8,1"),
+                        "a;t?filter=2&from=5,0&until=9,1;z");
+}
+
 TEST(change_that_must_exist_does_not_subscribe)
 {
     const char *out;
