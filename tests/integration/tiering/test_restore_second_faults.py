@@ -156,8 +156,9 @@ def test_an_older_backup_keeps_the_first_groups_and_reports_a_topic_that_was_tie
 
 @pytest.mark.parametrize("list_every", ["24h", "1s"])  # The second purge removes the deletion marker too.
 def test_an_older_backup_reports_a_topic_that_was_purged_since(tmp_path: Path, list_every: str) -> None:
+    remote = {"delete_after": "200ms", "list_every": list_every}
     with FakeStore(tmp_path / "store") as store:
-        with BucketCluster(tmp_path / "lost", store, remote={"delete_after": "200ms", "list_every": list_every}) as lost:
+        with BucketCluster(tmp_path / "lost", store, remote=remote) as lost:
             lost.flotilla("topic", "create", "empty", "--wait")
             topic_id = fill(lost, "purged", "--partitions", 1)
             older_ms = lost.ask("cluster", "restore", "--dry-run")["backups"][-1]["time_ms"]

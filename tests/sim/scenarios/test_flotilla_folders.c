@@ -178,6 +178,7 @@ static void replace_broker(struct sysadmin *o, int broker)
     char words[512] = "";
     struct admin_command_request q = sysadmin_request(ADMIN_COMMAND_KIND_BROKER_REPLACE);
     q.broker_id = broker;
+    q.is_forced = true; /* some stories give a directory up while another replica is offline */
     int error = sysadmin_command(o, &q, 20000, words);
     if (error != 0) fail_msg("broker replace: %d: %s", error, words);
 }
