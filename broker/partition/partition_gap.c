@@ -179,7 +179,7 @@ static bool ends_in_unprotected_skip(const struct partition *p)
     const struct rlog_term_run *runs;
     uint64_t end = partition_import_end(p);
     size_t n = log != NULL ? rlog_term_runs(log, &runs) : 0;
-    for (size_t i = n; i-- > 1 && runs[i].first_offset == end;)
+    for (size_t i = n > 0 ? n - 1 : 0; i > 0 && runs[i].first_offset == end; i--)
         if (runs[i].term - runs[i - 1].term >= SKIPPED_TERMS_MIN)
             return runs[i - 1].term > FOUNDING_TERM &&
                    (runs[i].term == p->term || p->gap.end_offset <= (int64_t)end);
