@@ -142,14 +142,28 @@ bool sns_set_topic_attributes(struct sqs_request *r)
     return true;
 }
 
+/* One that has ended stays in the metadata until its backlog is forwarded. */
+static int64_t count_subscribers(const struct sqs_request *r)
+{
+    struct topic_matches queues = cluster_subscribers_of(exchange_cluster(r->exchange), r->name);
+    int64_t n = 0;
+    for (size_t i = 0; i < queues.n; i++) {
+        struct arena scratch;
+        arena_init(&scratch, SIZE_MAX); /* in proportion to the setting */
+        const struct subscription *s = cluster_subscription(queues.at[i], r->name, &scratch);
+        n += s != NULL && s->until.n == 0;
+        arena_close(&scratch);
+    }
+    return n;
+}
+
 /* Publishers ask whether a topic exists and is a FIFO topic, so the other attributes are left out for a user
  * who may not read settings. */
 static bool plan_description(struct sqs_request *r, void *arg)
 {
     json_t *out = arg;
     const struct sqs_queue *topic = &r->queue;
-    sqs_json_set_number(out, "SubscriptionsConfirmed",
-                        (int64_t)cluster_subscribers_of(exchange_cluster(r->exchange), r->name).n);
+    sqs_json_set_number(out, "SubscriptionsConfirmed", count_subscribers(r));
     for (size_t i = 0; i < FLAGS && sqs_request_is_fifo(r); i++)
         sqs_json_set_text(out, flags[i].name,
                           slice_of_text(topic->attributes.flags[i] ? flags[i].on : flags[i].off));

@@ -115,9 +115,10 @@ def test_a_body_filter_is_refused_for_a_topic_whose_schema_is_no_json(cluster, t
     create(cluster, "typed", "avro")
     (tmp_path / "s.avsc").write_text('{"type": "record", "name": "R", "fields": []}')
     cluster.flotilla("schema", "register", tmp_path / "s.avsc", "--subject", "avro-value")
-    assert "values are Avro" in refusal(cluster, "queue", "subscribe", "typed", "avro", "--filter", PAID, "--filter-on", "body")
-    cluster.flotilla("queue", "subscribe", "typed", "avro", "--filter", PAID)
-    assert "values are Avro" in refusal(cluster, "queue", "subscribe", "typed", "avro", "--filter-on", "body")
+    words = ("queue", "subscribe", "typed", "avro", "--filter", PAID)
+    assert "values are Avro" in refusal(cluster, *words, "--filter-on", "body")
+    cluster.flotilla(*words)
+    assert "values are Avro" in refusal(cluster, *words[:4], "--filter-on", "body")
 
 
 def test_what_cannot_be_subscribed_is_refused_with_its_cause_and_stores_nothing(cluster):
@@ -253,6 +254,8 @@ def test_changing_a_feed_group_needs_a_subscribers_permissions_on_the_queue(tmp_
                    lambda: cluster.run("group", *reset[:-1], "--dry-run", "--certs", both).returncode == 0)
         for user in ("reader", "writer", "tuner"):
             certs = cluster.issue_user(user)
+            explained = cluster.run("acl", "explain", user, "--operation", "read", "--group", "jobs.sqs-feed")
+            assert "on the group's queue" in explained.stdout, user
             for words in (reset, config):
                 assert "Write and AlterConfigs" in refusal(cluster, "group", *words, "--certs", certs), user
             if user != "tuner":  # The CLI stops a user who can see the subscription before it asks.

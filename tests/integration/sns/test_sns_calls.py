@@ -173,6 +173,7 @@ def test_a_full_queue_gets_its_backlog_under_the_filter_of_its_time(cluster, sns
     sns.set_subscription_attributes(SubscriptionArn=arn, AttributeName="RawMessageDelivery", AttributeValue="false")
     sns.unsubscribe(SubscriptionArn=arn)
     assert not sns.list_subscriptions_by_topic(TopicArn=topic_arn(name))["Subscriptions"]
+    assert sns.get_topic_attributes(TopicArn=topic_arn(name))["Attributes"]["SubscriptionsConfirmed"] == "0"
     cluster.flotilla("topic", "config", name, "--set", "retention.bytes=-1")
     sns.delete_topic(TopicArn=topic_arn(name))
     assert bodies(receive(sqs, name, 4)) == ["after2", "before1", "full", '{"w": 3}']

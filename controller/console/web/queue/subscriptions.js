@@ -59,7 +59,7 @@ function unsubscribe({ queue, topic }, onChanged) {
     title: "Unsubscribe",
     action: "Unsubscribe",
     kind: "danger",
-    content: h("p", `The queue gets no further records of ${topic}. It keeps the messages that it has.`),
+    content: h("p", `The queue gets no records that are written to ${topic} from now on. It still gets the earlier ones.`),
     about: { topic: [queue, topic] },
     preview: (_, { dryRun }) => dryRun("queue/unsubscribe", parameters).then(() => h("span")),
     async submit(_, change) {
