@@ -7,6 +7,7 @@
 #include "broker/metadata/cluster.h"
 #include "common/config/sqs_queue.h"
 #include "common/config/state_setting.h"
+#include "common/config/subscriptions.h"
 #include "common/security/access.h"
 #include "controller/controller.h"
 #include "proto/gen/access_tables.h"
@@ -39,14 +40,25 @@ static bool is_declarable(const struct config_entry_text *entry)
            strcmp(entry->value, option->preset) != 0;
 }
 
-/* A subscription also stores the offsets at which it began, which depend on the records. */
+/* Subscriptions also store their offsets and earlier periods, which depend on the records. */
 static void add_setting_line(json_t *state, const char *topic, const struct config_entry_text *e)
 {
-    const char *start = strstr(e->value, "&from=");
-    const char *rest = start != NULL ? start + strlen("&from=") : "";
-    int n = start != NULL ? (int)(start - e->value) : (int)strlen(e->value);
-    declared_state_add(state, "topic %s %s=%.*s%s", topic, e->name, n, e->value,
-                       rest + strspn(rest, "0123456789,"));
+    struct subscriptions all;
+    struct arena scratch;
+    if (strcmp(e->name, TOPIC_QUEUE_SUBSCRIPTIONS) != 0) {
+        declared_state_add(state, "topic %s %s=%s", topic, e->name, e->value);
+        return;
+    }
+    arena_init(&scratch, SIZE_MAX);
+    ASSERT(subscriptions_parse(slice_of_text(e->value), &scratch, &all, NULL) == STATUS_OK);
+    for (size_t i = 0; i < all.n; i++) {
+        struct subscription_change item = { .to = all.at[i] };
+        item.named = subscription_differences(&item.to, &(struct subscription){ 0 }) &
+                     ~(unsigned)SUBSCRIPTION_BOUNDS;
+        declared_state_add(state, "topic %s %s=%s", topic, e->name,
+                           subscription_change_text(&item, &scratch));
+    }
+    arena_close(&scratch);
 }
 
 static void add_topic_lines(void *state, const struct cluster_topic *t)
