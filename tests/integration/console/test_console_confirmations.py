@@ -881,10 +881,10 @@ def test_a_duration_needs_a_unit_and_a_warning_reaches_the_user(case):
     case.open("topics", "Create topic", topic="NAME", retention="7")
     case.confirm()
     assert case.outcome()[1].startswith('"Retention" needs a unit')
-    case.fill(retention="7d", settings="delete.retention.ms=7")
+    case.fill(retention="7d", settings="retention.bytes=0")
     case.browser.submit("Create")
     tone, text = case.outcome()
-    assert tone == "warn" and "\ndelete.retention.ms=7 means 7 milliseconds" in text
+    assert tone == "warn" and "\nretention.bytes=0 keeps no records" in text
 
 
 @pytest.mark.full

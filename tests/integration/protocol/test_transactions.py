@@ -27,6 +27,12 @@ def consume(cluster, topic, *options):
     return cluster.flotilla("consume", topic, "--timeout", "100s", *options).split()
 
 
+def consume_incompletely(cluster, topic):
+    done = cluster.run("consume", topic, "--timeout", "5s")
+    assert done.returncode == 3 and "behind an open transaction" in done.stderr, done.stderr
+    return done.stdout.split()
+
+
 def wait_for_markers(cluster):
     def states():
         return {row["state"] for row in cluster.ask("transaction", "list")}
@@ -63,7 +69,7 @@ def test_librdkafka_commits_aborts_and_is_fenced(cluster):
         (zombie.commit_transaction if value == "committed" else zombie.abort_transaction)(PATIENCE_S)
     begin(zombie, "mixed", "fenced", 2)
     cluster.flotilla("produce", "mixed", "--partition", 0, stdin="plain\n")
-    assert consume(cluster, "mixed") == ["committed"] * 2
+    assert consume_incompletely(cluster, "mixed") == ["committed"] * 2
 
     producer(cluster, "mixed")
     with pytest.raises(KafkaException) as raised:
@@ -179,7 +185,7 @@ def test_the_manual_finds_and_aborts_open_and_orphaned_transactions(start_cluste
         line = "orders-0: a transaction has been open for"
         eventually("the status names the partition", lambda: line in cluster.flotilla("cluster", "status"), PATIENCE_S)
         eventually("the check fails", lambda: line in cluster.run("cluster", "status", "--check").stderr, PATIENCE_S)
-        assert consume(cluster, "orders") == []
+        assert consume_incompletely(cluster, "orders") == []
 
         page.replacements["4001"] = orphan.producer_id
         page.run("--producer-id")
