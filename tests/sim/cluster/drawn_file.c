@@ -14,6 +14,7 @@ const char *const drawn_acl_topics[] = { "shop.t0", "shop.t1", "shop.t2", NULL }
 
 struct drawing {
     struct rng *rng;
+    bool is_first;
     struct text text;
     struct drawn_file file;
 };
@@ -109,6 +110,7 @@ static void draw_queue(struct drawing *d, const char *name, const char *dead_let
         { "config: {share.retry.backoff.ms: 2s}", "share.retry.backoff.ms=2000" },
     };
     static const struct drawn_key attempts[] = {
+        { "max-attempts: 1", "share.delivery.count.limit=1" },
         { "max-attempts: 3", "share.delivery.count.limit=3" },
         { "max-attempts: 5", "share.delivery.count.limit=5" },
     };
@@ -129,8 +131,8 @@ static void draw_queue(struct drawing *d, const char *name, const char *dead_let
     if (draws(d, 50)) add_key(d, group, DRAW(d, of_group));
     if (slice_has_suffix(slice_of_text(name), ".fifo")) {
         add_key(d, topic, DRAW(d, of_fifo));
-    } else if (draws(d, 60)) {
-        const char *subscription = *DRAW(d, subscriptions);
+    } else if (strcmp(name, "shop-feed") == 0 || draws(d, 50)) {
+        const char *subscription = d->is_first && draws(d, 50) ? "{}" : *DRAW(d, subscriptions);
         text_add(&d->text, "subscriptions: {shop.t0: %s}, ", subscription);
         json_object_set_new(d->file.subscriptions, name, json_string(subscription));
     }
@@ -138,7 +140,7 @@ static void draw_queue(struct drawing *d, const char *name, const char *dead_let
         text_add(&d->text, "dead-letters: %s, ", dead_letters);
         declared_state_add(d->file.expected, "%s errors.deadletterqueue.topic.name=%s", group,
                            dead_letters);
-        if (draws(d, 60)) add_key(d, group, DRAW(d, attempts));
+        if (draws(d, d->is_first ? 90 : 40)) add_key(d, group, DRAW(d, attempts));
     }
     text_put(&d->text, "}\n");
 }
@@ -146,9 +148,10 @@ static void draw_queue(struct drawing *d, const char *name, const char *dead_let
 static void draw_queues(struct drawing *d)
 {
     text_put(&d->text, "queues:\n");
-    bool has_dead_letters = draws(d, 60);
+    bool has_dead_letters = draws(d, 75);
     draw_queue(d, "shop-jobs", has_dead_letters ? "shop-rejected" : NULL);
     if (has_dead_letters || draws(d, 50)) draw_queue(d, "shop-rejected", NULL);
+    if (d->is_first || draws(d, 50)) draw_queue(d, "shop-feed", NULL);
     if (draws(d, 50)) draw_queue(d, "shop-orders.fifo", NULL);
 }
 
@@ -213,8 +216,8 @@ static void draw_acls_of(struct drawing *d, size_t user)
                    is_owned ? "prefixed" : "literal", is_owned ? "shop." : "*");
         d->file.allowed |= requests_of(user, -1, true, is_all);
     }
-    is_all = draws(d, 40);
-    if (draws(d, is_wide || has_foreign_allow ? 80 : 20)) {
+    is_all = draws(d, d->is_first ? 80 : 40);
+    if (draws(d, is_wide || has_foreign_allow || d->is_first ? 80 : 20)) {
         text_add(&d->text, "  - {principal: \"User:%s\", deny: true, operation: %s, topic: %s}\n",
                  principal, is_all ? "all" : "read", drawn_acl_topics[at]);
         expect_acl(d, "Deny", principal, is_all ? "All" : "Read", "literal", drawn_acl_topics[at]);
@@ -251,15 +254,16 @@ static void draw_access(struct drawing *d)
     text_put(&d->text, "}\n");
 }
 
-struct drawn_file drawn_file_new(struct rng *rng)
+struct drawn_file drawn_file_new(struct rng *rng, enum drawn_version version)
 {
     static const struct drawn_key of_cluster[] = {
         { "log.retention.ms: 30d", "log.retention.ms=2592000000" },
         { "message.max.bytes: 2MiB", "message.max.bytes=2097152" },
     };
-    struct drawing d = { rng, .file = { .names = json_object(),
-                                        .expected = json_object(),
-                                        .subscriptions = json_object() } };
+    struct drawing d = { rng, version == DRAWN_FIRST,
+                         .file = { .names = json_object(),
+                                   .expected = json_object(),
+                                   .subscriptions = json_object() } };
     text_put(&d.text, "owns: [shop.*, shop-*]\n");
     if (draws(&d, 50)) {
         text_put(&d.text, "cluster:\n  config: {");

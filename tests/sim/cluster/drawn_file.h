@@ -19,7 +19,9 @@ struct drawn_file {
     bool has_short_retention[DRAWN_TOPICS]; /* a minute */
 };
 
-struct drawn_file drawn_file_new(struct rng *rng);
+/* A first file more often has what is hard to take back, and a second one more often drops that. */
+enum drawn_version { DRAWN_FIRST, DRAWN_SECOND };
+struct drawn_file drawn_file_new(struct rng *rng, enum drawn_version version);
 void drawn_file_free(struct drawn_file *file);
 
 /* What the ACLs of such files name. Both end with NULL. */

@@ -578,7 +578,8 @@ static void open_cluster_with(uint64_t seed, const struct drawn_file *first)
 static void run_story(void *unused, uint64_t seed)
 {
     struct rng rng = { seed };
-    struct drawn_file first = drawn_file_new(&rng), second = drawn_file_new(&rng);
+    struct drawn_file first = drawn_file_new(&rng, DRAWN_FIRST);
+    struct drawn_file second = drawn_file_new(&rng, DRAWN_SECOND);
     open_cluster_with(seed, &first);
     struct outcome o =
         apply_second_file(&first, &second,
