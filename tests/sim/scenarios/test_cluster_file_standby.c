@@ -56,6 +56,8 @@ TEST(a_fenced_primary_revokes_access_and_creates_no_topic)
     expect_run(STANDBY, "apply", file, CLI_DONE, "+ topic create t2");
     expect_run(PRIMARY, "apply", file, CLI_DONE, "- acl delete User:ann");
     expect_run(PRIMARY, "diff --check", file, CLI_FAILED, "x topic create t2  # left to cluster ");
+    expect_run(PRIMARY, "diff --check", "users: {app: {password-env: UNSET}}", CLI_FAILED,
+               "x user create app  # left to cluster ");
     assert_false(has_topic(PRIMARY, "t2") || has_topic(PRIMARY, "tasks"));
     require(STANDBY, RETURN);
     expect_run(PRIMARY, "diff --check", file, CLI_DONE, "No steps");
