@@ -155,7 +155,8 @@ def test_a_dropped_password_or_feed_fails_each_release_while_it_is_in_force(rele
     def files(text):
         return {"clusterFiles": [{"name": "a.yaml", "text": text}]}
 
-    releases.install(users=[user("vendor")], **files("topics: {ledger: {}}\nqueues: {feed: {subscriptions: {ledger: {}}}}"))
+    releases.install(users=[user("vendor")],
+                     **files("topics: {ledger: {}}\nqueues: {feed: {subscriptions: {ledger: {}}}}"))
     done = releases.attempt(**files("users: {vendor: {}}"))
     assert done.returncode == 1 and "dropped the password of user vendor" in done.stderr
     assert "dropped queue feed, whose subscription to ledger goes on" in done.stderr
@@ -184,6 +185,23 @@ def test_a_release_revokes_and_denies_while_a_topic_is_being_migrated(releases, 
                       "--timeout", "90s")
     releases.install(acls=[{"principal": "intern", "deny": True, "operations": ["all"], "topics": ["*"]}])
     assert releases.principals() == {"intern"}
+
+
+def test_a_standbys_release_fails_until_the_mirror_has_copied_a_new_password(releases, tmp_path):
+    cluster = local_cluster.Cluster.make(tmp_path / "west", 1, 1, free_ports(), (), build_bin(), secure=True)
+    (tmp_path / "pods").mkdir()
+    try:
+        cluster.up()
+        standby = Releases(cluster, tmp_path / "pods")
+        releases.install(users=[user("vendor")])
+        standby.flotilla("mirror", "create", "east", "--source-config", tmp_path / "cluster/client.properties",
+                         "--wait", "--timeout", "90s")
+        standby.install(users=[user("vendor")])
+        standby.passwords["vendor"] = "a new password"
+        done = standby.attempt(users=[user("vendor")])
+        assert done.returncode == 1 and "user vendor has another password than its secret" in done.stderr
+    finally:
+        cluster.down()
 
 
 def helm_record(chart, status, **values):

@@ -59,6 +59,8 @@ converge_records apply "$@"
 [ "$(wc -l < records)" -le 1 ] || converge_records apply "$@"
 converge_records diff --check "$@" > /dev/null
 [ -s records ] || converge diff --check "$@" > /dev/null
+# Only apply reads the passwords, and so can tell whether a standby has copied them.
+converge apply --dry-run --set-passwords --check "$@" > /dev/null
 run "The topic $history" /dev/null topic trim $history --to -1 > /dev/null
 {{- end }}
 

@@ -6,6 +6,7 @@
  * 4. For apply, run the steps, unless the plan has an error or an unknown. */
 #include "common/base/assert.h"
 #include "controller/cli/commands/cluster_file/compare.h"
+#include "controller/cli/commands/cluster_file/copied_passwords.h"
 #include "controller/cli/commands/cluster_file/file_reader.h"
 #include "controller/cli/commands/cluster_file/plan_outcome.h"
 #include "controller/cli/commands/cluster_file/plan_run.h"
@@ -95,6 +96,8 @@ static int make_plan(struct cli *cli, struct session *s, enum plan_purpose purpo
     failed = s->live.restore == NULL ? plan_check(cli, &s->plan, purpose) : CLI_DONE;
     if (failed == CLI_DONE && s->plan.remarks[REMARK_ERROR].n == 0)
         plan_outcome_check(cli, &s->files, &s->plan);
+    if (failed == CLI_DONE && purpose == PLAN_TO_APPLY && args_has(cli->args, "set-passwords"))
+        failed = copied_passwords_compare(cli, &s->files, &s->live, &s->plan);
     plan_list_spent_accepts(&s->plan, &s->files);
     return failed;
 }
@@ -127,7 +130,6 @@ static void advise_on_unknowns(struct cli *cli, const struct plan *plan)
 
 static int judge(struct cli *cli, const struct plan *plan)
 {
-    size_t differences_n = plan->steps.n + plan->remarks[REMARK_MISMATCH].n;
     if (plan->remarks[REMARK_ERROR].n > 0 || plan_count_blocked(plan) > 0)
         return cli_fail(cli, CLI_FAILED, "flotilla apply would refuse this plan");
     if (plan->remarks[REMARK_UNKNOWN].n > 0) {
@@ -135,7 +137,7 @@ static int judge(struct cli *cli, const struct plan *plan)
         return cli_fail(cli, CLI_FAILED,
                         "the plan may be incomplete, so flotilla apply would refuse it");
     }
-    if (args_has(cli->args, "check") && differences_n > 0)
+    if (args_has(cli->args, "check") && plan->steps.n > 0)
         return cli_fail(cli, CLI_FAILED, "the cluster differs from the files");
     return CLI_DONE;
 }
@@ -180,6 +182,9 @@ static int run(struct cli *cli, enum plan_purpose purpose)
     if (result == CLI_DONE) {
         report(cli, &s.plan, REMARK_ERROR, "");
         result = purpose == PLAN_TO_APPLY ? apply(cli, &s.plan) : judge(cli, &s.plan);
+        if (result == CLI_DONE && args_has(cli->args, "check") &&
+            s.plan.remarks[REMARK_MISMATCH].n > 0)
+            result = cli_fail(cli, CLI_FAILED, "the cluster differs from the files");
         int shown = cli->is_json ? cli_show(cli, plan_view_tree(&s.plan), NULL) : CLI_DONE;
         if (result == CLI_DONE) result = shown;
     }
