@@ -482,7 +482,8 @@ TEST(a_plan_sets_the_password_of_an_own_user_and_leaves_a_copy_to_the_mirror)
     flotilla_run(t.target.f, 3000);
     must(TARGET, arena_printf(&arena, "diff --set-passwords /proc/self/fd/%d", fd));
     expect_words(slice_of_text(last.output), "~ user password own");
-    expect_words(slice_of_text(last.output), "= user copy is left to mirror m\n1 step,");
+    expect_words(slice_of_text(last.output), "= user copy is left to mirror m\n");
+    expect_words(slice_of_text(last.output), "\n1 step, 1 skipped.");
     close(fd);
 }
 

@@ -356,11 +356,13 @@ static bool warn_of_topic(const struct preview *p, const char *topic,
     struct topic_config after = config_at(p, AFTER_CHANGE, topic, now);
     const char *uncounted = uncounted_loss(&before, &after);
     if (uncounted == NULL) uncounted = loss_by_setting(p, topic, now, after.is_compacted);
-    if (uncounted == NULL && !after.has_queue_retention && topic_config_expiry_ms(&after) >= 0 &&
-        exposes_jobs(p, topic, now))
+    struct retention old = retention_of(&before), kept = retention_of(&after);
+    bool ends_sparing = !after.has_queue_retention && kept.ms >= 0 && exposes_jobs(p, topic, now);
+    /* Outside a plan, only the jobs that are too old now count. */
+    if (ends_sparing && cli->step == NULL) old.ms = -1;
+    if (ends_sparing && cli->step != NULL && uncounted == NULL)
         uncounted =
             "the expired jobs of share groups and subscriptions, which a default retention keeps";
-    struct retention old = retention_of(&before), kept = retention_of(&after);
     kept.ms = if_tighter(kept.ms, old.ms);
     kept.bytes = if_tighter(kept.bytes, old.bytes);
     bool is_tighter = kept.ms >= 0 || kept.bytes >= 0;
