@@ -124,6 +124,8 @@ static void switch_clusters(void *with_failover, uint64_t seed)
 TEST(every_message_arrives_once_across_a_planned_switch_and_the_return)
 {
     sim_for_seeds(1, 1, switch_clusters, NULL);
+    /* Here a backlog still drains while the promotion looks for producers. */
+    sim_for_seeds(10, 1, switch_clusters, NULL);
 }
 
 TEST(a_failover_loses_no_message_that_was_copied)

@@ -136,9 +136,14 @@ void return_plan_redrives(struct mirror_return *r);
 /* Adds a blocker for each application that still uses the primary. It can take a minute. */
 int return_plan_usage(struct mirror_return *r, struct remote *primary);
 enum writers { WRITERS_CLIENTS, WRITERS_ALL };
-/* Watches the topics for that long. *used is one that has been written to, or else empty. */
+struct found_writer {
+    struct slice topic; /* empty if none has been written to */
+    bool
+        is_client; /* otherwise a broker has written it, or its records were gone too soon to tell */
+};
+/* Watches the topics for that long. */
 int return_find_writer(struct remote *cluster, const struct string_array *topics,
-                       enum writers writers, uint64_t watch_ms, struct slice *used);
+                       enum writers writers, uint64_t watch_ms, struct found_writer *out);
 
 /* ---- return_standby.c ---- */
 

@@ -13,6 +13,7 @@
 #include "controller/cli/commands/mirror/mirror_wait.h"
 #include "controller/cli/commands/mirror/return_impl.h"
 #include "controller/cli/commands/records/record_commands.h"
+#include "proto/forwarder_id.h"
 #include "proto/mirror_selection.h"
 
 enum { WATCH_MS = 60000, SESSIONS_EXPIRE_MS = 60000, POLL_MS = 1000 };
@@ -39,6 +40,7 @@ struct writes {
 static bool add_client_record(void *arg, struct consume_range *range, const struct record *record)
 {
     struct writes *w = arg;
+    if (producer_id_is_forwarder(range->producer_id)) return true;
     struct reader headers = reader_of(record->headers);
     for (struct record_header h; record_header_next(&headers, &h);)
         if (slice_equal_text(h.key, HEADER_ID) || slice_equal_text(h.key, "__dlq.errors.topic"))
@@ -115,7 +117,7 @@ static int watch(struct remote *cluster, struct partition_offset *ends, size_t n
 }
 
 int return_find_writer(struct remote *cluster, const struct string_array *topics,
-                       enum writers writers, uint64_t watch_ms, struct slice *used)
+                       enum writers writers, uint64_t watch_ms, struct found_writer *out)
 {
     partition_ends ends = { 0 };
     for (uint32_t i = 0; i < topics->n; i++)
@@ -124,11 +126,11 @@ int return_find_writer(struct remote *cluster, const struct string_array *topics
     ASSERT(growth != NULL);
     inventory_offsets(cluster, OFFSET_END, ends.at, ends.n);
     int result = watch(cluster, ends.at, ends.n, watch_ms, growth);
-    *used = SLICE_NULL;
-    for (size_t i = 0; i < ends.n; i++)
+    *out = (struct found_writer){ 0 };
+    for (size_t i = 0; i < ends.n && !out->is_client; i++)
         if (growth[i].is_found || growth[i].has_unread ||
             (writers == WRITERS_ALL && growth[i].has_grown))
-            *used = ends.at[i].topic;
+            *out = (struct found_writer){ ends.at[i].topic, growth[i].is_found };
     free(growth);
     ARRAY_FREE(&ends);
     return result;

@@ -113,16 +113,18 @@ static int await_quiet(struct remote *cluster, const struct topic_fence *f,
     struct ticker ticker = { 0 };
     uint64_t begun_ms = loop_now_ms(&cli->loop);
     for (;;) {
-        struct slice used;
+        struct found_writer found;
         int result = return_find_writer(cluster, topics, writers,
-                                        writers == WRITERS_CLIENTS ? QUIET_MS : DRAINED_MS, &used);
-        if (result != CLI_DONE || used.n == 0) return result;
+                                        writers == WRITERS_CLIENTS ? QUIET_MS : DRAINED_MS, &found);
+        if (result != CLI_DONE || found.topic.n == 0) return result;
         struct err why;
-        err_set(&why, "topic %.*s is still written to on %s; stop its producers", (int)used.n,
-                (const char *)used.at, f->role);
+        err_set(&why, "topic %.*s is still written to on %s; stop its producers",
+                (int)found.topic.n, (const char *)found.topic.at, f->role);
+        /* A backlog that drains through a staging topic ends by itself. */
+        bool is_in_time = loop_now_ms(&cli->loop) - begun_ms < cli->timeout_ms;
         bool waits = writers == WRITERS_CLIENTS
-                         ? f->awaits_producers
-                         : loop_now_ms(&cli->loop) - begun_ms < cli->timeout_ms;
+                         ? f->awaits_producers || (!found.is_client && is_in_time)
+                         : is_in_time;
         result = waits ? ticker_pause(cli, &ticker, begun_ms, why.text)
                        : cli_fail(cli, CLI_FAILED, "%s", why.text);
         if (result != CLI_DONE) return result;
