@@ -503,7 +503,7 @@ const struct config_option config_options[] = {
       OF_BOTH(remote.keep_deleted_topics_ms),
       .help =
           "How long the controllers keep a deleted topic's objects in the bucket, so that it can "
-          "be restored. It applies to the topics that are deleted from feature level 8 on." },
+          "be restored." },
     { "remote.memory", CONFIG_BYTES, MIB(16), (int64_t)1 << 40, .preset = "256MiB",
       OF_BROKER(remote.memory_bytes),
       .help = "Memory budget for uploads and for the cache of remote records. It is allocated "
