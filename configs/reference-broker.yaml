@@ -163,7 +163,7 @@ tls.principal: cn
 authorization: off
 
 # Principals that may do everything, in addition to the holders of administrator certificates.
-# An entry counts only while most brokers have it too.
+# An entry counts only while most brokers have it too. SIGHUP reloads this option.
 # Allowed: up to 32 principals, as in User:alice, Admin:root.
 super_users: []
 
@@ -494,9 +494,14 @@ remote.list_every: 1d
 remote.object_bytes: 64MiB
 
 # How long an object that is no longer needed stays in the bucket for reads that are in
-# progress. On controllers, how long a deleted topic can be restored.
+# progress. On controllers, the least time for which a deleted topic can be restored.
 # Allowed: 100ms to 365d, in ms, s, m, h or d.
 remote.delete_after: 10m
+
+# How long the controllers keep a deleted topic's objects in the bucket, so that it can be
+# restored.
+# Allowed: 100ms to 365d, in ms, s, m, h or d. Default: 1d, or remote.delete_after if that is set.
+remote.keep_deleted_topics: 1d
 
 # Memory budget for uploads and for the cache of remote records. It is allocated only when it is
 # needed.

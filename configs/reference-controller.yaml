@@ -91,7 +91,7 @@ authorization: off
 development: false
 
 # Principals that may do everything, in addition to the holders of administrator certificates.
-# An entry counts only while most brokers have it too.
+# An entry counts only while most brokers have it too. SIGHUP reloads this option.
 # Allowed: up to 32 principals, as in User:alice, Admin:root.
 super_users: []
 
@@ -401,9 +401,14 @@ remote.upload_every: 5m
 remote.list_every: 1d
 
 # How long an object that is no longer needed stays in the bucket for reads that are in
-# progress. On controllers, how long a deleted topic can be restored.
+# progress. On controllers, the least time for which a deleted topic can be restored.
 # Allowed: 100ms to 365d, in ms, s, m, h or d.
 remote.delete_after: 10m
+
+# How long the controllers keep a deleted topic's objects in the bucket, so that it can be
+# restored.
+# Allowed: 100ms to 365d, in ms, s, m, h or d. Default: 1d, or remote.delete_after if that is set.
+remote.keep_deleted_topics: 1d
 
 # Where this node gets the AWS credentials with which mirrors log in to MSK (AWS_MSK_IAM). The
 # bucket's credentials are never used for that.
