@@ -259,10 +259,11 @@ struct subscription_losses stored_subscription_losses(struct store *s, struct ar
 {
     ARRAY_OF(struct subscription_loss) found = { 0 };
     if (store_feature_level(s) < FEATURE_LEVEL_8) return (struct subscription_losses){ 0 };
-    struct sql q = SQL_QUERY(s, "SELECT c.topic_id, t.name, c.name, c.value FROM topic_configs c"
-                                " CROSS JOIN topics t USING (topic_id)"
-                                " WHERE c.name GLOB '" LOSS_PREFIX "*' AND t.state = 0"
-                                " ORDER BY c.topic_id, c.name");
+    struct sql q =
+        SQL_QUERY(s, "SELECT c.topic_id, t.name, c.name, c.value FROM topic_configs c"
+                     " INDEXED BY topic_configs_by_losses CROSS JOIN topics t USING (topic_id)"
+                     " WHERE c.name GLOB '" LOSS_PREFIX "*' AND t.state = 0"
+                     " ORDER BY c.topic_id, c.name");
     while (sql_row(&q)) {
         struct subscription_loss loss = { .queue_id = sql_uuid(&q) };
         loss.queue = arena_slice(a, sql_text(&q));
