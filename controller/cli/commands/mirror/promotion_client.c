@@ -75,19 +75,34 @@ static bool is_unexamined(struct cli *cli, const struct describe_mirrors_mirror 
     return m->access_compared_ms_ago < 0 || failover_warnings_lack_groups(cli, m);
 }
 
+/* A partition whose leader has just moved at the source fails for a moment. */
+static bool may_pass_soon(const struct describe_mirrors_mirror *m)
+{
+    struct mirror_inventory inv;
+    bool is_found = false;
+    mirror_inventory_take(&inv, m);
+    for (size_t i = 0; i < inv.items.n; i++)
+        is_found |= inv.items.at[i].kind == MIRROR_ITEM_KIND_TOPIC &&
+                    slice_equal_text(inv.items.at[i].reason, "source_unreachable");
+    mirror_inventory_close(&inv);
+    return is_found && m->reason == MIRROR_REASON_NONE;
+}
+
 int promotion_check(struct cli *cli, const struct alter_mirror_request *q,
                     enum mirror_phase *before)
 {
     const char *name = arena_text(&cli->arena, q->name);
-    uint64_t until_ms = loop_now_ms(&cli->loop) + cli->timeout_ms;
+    enum { PASSING_MS = 15000 };
+    uint64_t begun_ms = loop_now_ms(&cli->loop);
     struct describe_mirrors_mirror m;
     struct arena arena;
     int result;
     for (;; loop_pause(&cli->loop, RETRY_MS)) {
         arena_init(&arena, MIRROR_ARENA_BYTES);
         result = mirror_describe(cli, name, MIRROR_GROUPS, &arena, &m);
-        if (result != CLI_DONE || !is_unexamined(cli, &m) || loop_now_ms(&cli->loop) >= until_ms)
-            break;
+        uint64_t waited_ms = loop_now_ms(&cli->loop) - begun_ms;
+        if (result != CLI_DONE || waited_ms >= cli->timeout_ms) break;
+        if (!is_unexamined(cli, &m) && (waited_ms >= PASSING_MS || !may_pass_soon(&m))) break;
         arena_close(&arena);
     }
     if (result == CLI_DONE) *before = earliest_phase(&m, &q->topics);
