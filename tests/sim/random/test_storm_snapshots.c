@@ -6,6 +6,7 @@
  *
  * The operator follows the remedies in their printed order. Once the check passes, the log has every
  * record of the newest broker's snapshot. */
+#include "broker/partition/partition_gap.h"
 #include "tests/lib/c/test.h"
 
 #include "tests/sim/cluster/flotilla_story.h"
@@ -242,7 +243,8 @@ static void commit_between_snapshots(void *arg, uint64_t seed)
     recover_controller(&w);
     resolve(&w);
     produce(&w, 50);
-    assert_int_equal(mirror_offsets_read(&w.c, "ahead", "orders", 0), 10);
+    /* The first of the new records, which follow a gap. */
+    assert_int_equal(mirror_offsets_read(&w.c, "ahead", "orders", 0), 10 + GAP_BURST_OFFSETS);
     assert_int_equal(mirror_offsets_read(&w.c, "early", "orders", 0), 5);
     world_close(&w);
 }

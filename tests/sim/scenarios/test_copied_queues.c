@@ -552,7 +552,7 @@ TEST(redrive_on_the_primary_stops_the_return_until_it_is_cancelled)
     require("mirror promote m --wait --yes --timeout 60s --leave-source-writable");
     require_at_source("queue redrive workers --rate 1 --no-wait");
     flotilla_run(SOURCE->f, 5000);
-    expect_failure(RETURN " --dry-run", "2 blockers"); /* the redrive, and its writes */
+    expect_failure(RETURN " --dry-run", "1 blocker"); /* its writes are not a producer's */
     require_at_source("queue redrive workers --cancel");
     require(RETURN " --yes --timeout 90s");
     require_at_source("queue redrive workers");
