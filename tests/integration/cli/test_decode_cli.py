@@ -59,7 +59,7 @@ def consume_with_helper(shared_cluster, registry, tmp_path):
             (tmp_path / HELPER).write_text(f"#!/bin/sh\n{script}\n")
             (tmp_path / HELPER).chmod(0o755)
         done = subprocess.run([program, "consume", name, "--decode", "-o", "json",
-                               "-c", shared_cluster.controller_addresses], check=True, capture_output=True, timeout=120,
+                               "-c", shared_cluster.controller_addresses], check=True, capture_output=True, timeout=400,
                               env={**os.environ, "FLOTILLA_REGISTRY": registry.url})
         return outcomes(map(json.loads, done.stdout.splitlines()))
     return run

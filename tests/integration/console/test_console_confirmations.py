@@ -110,6 +110,7 @@ class Case:
         wait_loaded(self.browser)
         if label is None:
             return
+        self.browser.wait(f"the button {label}", lambda: label in self.browser.text("main"))
         if label in self.browser.text(".menu-items"):
             self.browser.click("More actions")
         self.browser.click_at(
@@ -1043,9 +1044,10 @@ def test_an_action_is_denied_is_refused_after_a_change_and_runs_once_although_it
             ),
         )
 
-    def confirm():
+    def confirm(condition="true"):
         """A refresh may notice the change first, but the controller must also refuse a faster user."""
         browser.run(
+            f"if (!{condition}) return;"
             "shown.disabled = false; shown.form ? shown.form.dispatchEvent(new Event('submit')) : shown.click()"
         )
 
@@ -1066,7 +1068,7 @@ def test_an_action_is_denied_is_refused_after_a_change_and_runs_once_although_it
         assert tone == "bad" and re.search("nothing was (changed|aborted)", text), text
     else:
         browser.driver.execute_async_script(SIGN_IN_ELSEWHERE, "root", PASSWORD)
-        confirm()
+        confirm("shown.checkVisibility()")  # A refresh may have replaced the page with the new user's already.
         browser.wait("the page shows the new user", lambda: browser.text(".account strong") == "root")
         sign_in(browser, "operator")
     assert not action.is_done(case)

@@ -224,7 +224,8 @@ class Matrix:
             with Connection(address, 120) as connection, contextlib.suppress(Closed):
                 if not self._send(connection, case, scene, Role(ANONYMOUS)).outcome.errors:
                     served.add(case.api)
-        assert self.snapshot() == before
+        changed = {part: (before[part], value) for part, value in self.snapshot().items() if value != before[part]}
+        assert not changed, f"requests before a login had an effect: {changed}"
         return served
 
     def _prepare(self, case: Case) -> list[Scene]:
