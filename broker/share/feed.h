@@ -135,6 +135,8 @@ void feed_free(struct feed *take_feed);
 void feed_step(struct feed *feed);
 /* The same at the end of this loop iteration. */
 void feed_step_soon(struct feed *feed);
+/* Whether every later leader will apply the subscriptions that this one knows, or newer ones. */
+bool feed_has_noted_plan(const struct feed *feed);
 enum feed_intent_end {
     FEED_INTENT_SENT,
     FEED_INTENT_DROPPED, /* the subscription must read again from its start offset */

@@ -212,6 +212,8 @@ static struct list_offsets_feed progress_of(const struct partition *p,
 bool share_feed_progress(const struct cluster *cluster, const struct partition *p,
                          struct uuid queue_id, struct arena *a, struct list_offsets_feed_array *out)
 {
+    const struct share_partition *sp = partition_extension(p, EXTENSION_SHARE);
+    if (sp != NULL && !feed_has_noted_plan(sp->feed)) return false;
     struct topic_matches all = cluster_subscribers_of(cluster, partition_spec(p)->topic);
     ARRAY_OF(struct list_offsets_feed) behind = { 0 };
     for (size_t i = 0; i < all.n; i++) {

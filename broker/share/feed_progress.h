@@ -9,7 +9,7 @@
 #include "proto/gen/list_offsets.h"
 
 /* Lists the subscriptions that are behind the high watermark or have no state: of one queue, or with a
- * zero id of all. Returns false if the arena is full. */
+ * zero id of all. Returns false if the arena is full, or a change of them is not in the log yet. */
 bool share_feed_progress(const struct cluster *cluster, const struct partition *p,
                          struct uuid queue_id, struct arena *a,
                          struct list_offsets_feed_array *out);

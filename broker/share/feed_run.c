@@ -60,7 +60,8 @@ struct feed {
     struct feed_scan *scans[SCANS_MAX];
     bool is_retry[SCANS_MAX]; /* of a scan that has failed */
     uint64_t advance_at_ms;
-    uint64_t wake_at_ms; /* during a step */
+    uint64_t noted_version; /* of the metadata in which this leader found its plan; see note_plan */
+    uint64_t wake_at_ms;    /* during a step */
     struct env_deferred step;
     struct env_timer timer;
 };
@@ -459,6 +460,27 @@ static void subscriber_free(struct subscriber *take_s)
     free(take_s);
 }
 
+/* Keeps a successor with older metadata from forwarding, also if no other entry follows the change. A
+ * subscription without state needs no note, because the entry that creates its state is one. */
+static void note_plan(struct feed *f)
+{
+    struct share_partition *sp = f->owner;
+    uint64_t version = cluster_version(opts_of(f)->cluster);
+    if (version <= sp->state.metadata_version || !may_forward(f)) return;
+    for (const struct feed_route *r = f->plan->routes; r < f->plan->routes + f->plan->n; r++) {
+        const struct share_group_state *g = share_state_find(&sp->state, r->group_id);
+        if (g == NULL || r->is_fed_elsewhere) continue;
+        share_writer_note_metadata(&sp->writer, r->group_id, g->generation);
+        f->noted_version = version;
+        return;
+    }
+}
+
+bool feed_has_noted_plan(const struct feed *feed)
+{
+    return feed == NULL || feed->owner->state.metadata_version >= feed->noted_version;
+}
+
 /* A subscription that stays keeps its progress, so a change applies from its next scan on. The
  * controller responds to the change only afterwards. */
 static void change_plan(struct feed *f, struct feed_plan *take_plan)
@@ -483,6 +505,7 @@ static void change_plan(struct feed *f, struct feed_plan *take_plan)
     feed_plan_unref(f->plan);
     f->subscribers = kept;
     f->plan = take_plan;
+    note_plan(f);
 }
 
 void feed_free(struct feed *take_feed)

@@ -176,6 +176,13 @@ void share_writer_update(struct share_writer *w, struct slice group_id, int64_t 
     write->size_bytes += (last->ranges.n - ranges_n) * RANGE_BYTES;
 }
 
+void share_writer_note_metadata(struct share_writer *w, struct slice group_id, int64_t generation)
+{
+    add_change(write_below(w, ENTRY_BYTES_MAX),
+               &(struct share_change){
+                   .kind = SHARE_CHANGE_KIND_UPDATE, .group_id = group_id, .epoch = generation });
+}
+
 void share_writer_wait(struct share_writer *w, struct share_commit *c)
 {
     ASSERT(!list_is_empty(&w->queued));

@@ -51,6 +51,8 @@ static inline bool share_writer_is_flushed(const struct share_writer *w)
 void share_writer_begin_atomic(struct share_writer *w);
 void share_writer_update(struct share_writer *w, struct slice group_id, int64_t generation,
                          struct share_range range);
+/* An update without ranges, which only sets the state's metadata_version. */
+void share_writer_note_metadata(struct share_writer *w, struct slice group_id, int64_t generation);
 /* The records that the updates between these two calls finish are dismissed (share_state.h), from
  * feature level 8. */
 void share_writer_begin_dismissal(struct share_writer *w);
