@@ -209,7 +209,8 @@ TEST(a_broker_that_lacks_a_new_topic_does_not_report_its_deletion)
     sim_http_wait(creation);
     sim_http_free(creation);
     if (finish_form(h) == NULL) retry_form(3, deletion);
-    flotilla_settle(f, 60000);
+    assert_null(strstr(retry_form(3, SNS_FORM "ListTopics"), ":new<"));
+    flotilla_run(f, 5000);
     assert_null(strstr(retry_form(1, SNS_FORM "ListTopics"), ":new<"));
     end_sns();
 }
