@@ -152,6 +152,7 @@ static bool is_continued_by(const struct queued_change *queued, struct slice gro
                             int64_t generation, int64_t first_offset)
 {
     return queued->change.kind == SHARE_CHANGE_KIND_UPDATE && queued->change.epoch == generation &&
+           queued->ranges.n > 0 &&
            queued->ranges.at[queued->ranges.n - 1].end_offset <= first_offset &&
            slice_equal(queued->change.group_id, group_id);
 }
@@ -202,6 +203,7 @@ static uint64_t lowest_offset_in(const struct list *writes, enum counted_changes
             const struct queued_change *c = &write->changes[i];
             bool is_update = c->change.kind == SHARE_CHANGE_KIND_UPDATE;
             if (is_update && counted == NO_UPDATES) continue;
+            if (is_update && c->ranges.n == 0) continue;
             int64_t offset = is_update ? c->ranges.at[0].first_offset : c->change.start_offset;
             if ((uint64_t)offset < lowest) lowest = (uint64_t)offset;
         }
