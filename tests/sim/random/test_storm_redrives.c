@@ -18,6 +18,7 @@ static void one_storm(void *arg, uint64_t seed)
 TEST(redrives_keep_their_guarantees_under_all_faults)
 {
     sim_for_seeds(1, 2, one_storm, NULL);
+    sim_for_seeds(9, 1, one_storm, NULL); /* a leader dies while a dead letter is on its way */
 }
 
 static void kill_leaders(void *arg, uint64_t seed)
