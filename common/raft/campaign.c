@@ -290,6 +290,13 @@ void campaign_on_vote(struct replica *r, const struct raft_request_vote_result *
     campaign_end(r);
 }
 
+void campaign_at_once(struct replica *r)
+{
+    host_elect_soon(r->host, r);
+    guard_expire_timer(&r->guard, now_ms(r->host), 0);
+    host_rearm(r->host, r);
+}
+
 /* ---- a new group ---- */
 
 /* The first voter is the preferred leader, so it asks for pre-votes at once, and the others wait for
@@ -299,9 +306,7 @@ void campaign_bootstrap(struct replica *r)
 {
     uint64_t first = replica_configuration(r)->members[0].replica_id;
     if (first == r->key.replica_id) {
-        host_elect_soon(r->host, r);
-        guard_expire_timer(&r->guard, now_ms(r->host), 0);
-        host_rearm(r->host, r);
+        campaign_at_once(r);
         return;
     }
     struct raft_message grant = {

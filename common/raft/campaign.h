@@ -51,6 +51,8 @@ bool campaign_may_begin(struct replica *r);
 void campaign_on_message(struct replica *r, const struct raft_message *m);
 /* After a step in which the replica has responded to a request for its vote. */
 void campaign_on_vote(struct replica *r, const struct raft_request_vote_result *vote);
+/* The replica has just started, and need not wait for its election timer. */
+void campaign_at_once(struct replica *r);
 /* The replica has just started, with the empty log and the first term of a new group. */
 void campaign_bootstrap(struct replica *r);
 /* The process of its leader is proven dead. campaign_step_dead_leader reacts in the replica's turn. */

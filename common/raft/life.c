@@ -549,7 +549,10 @@ static void on_term(struct hard_state_put *put)
             r->state = REPLICA_RUNNING;
             replica_set_problem(r, REPLICA_FAULT_OTHER, NULL);
             r->refusals = 0;
-            if (is_of_new_group(r)) campaign_bootstrap(r);
+            if (is_of_new_group(r))
+                campaign_bootstrap(r);
+            else if (r->least_term != 0 && r->start_term == r->least_term && !r->start_term_is_new)
+                campaign_at_once(r); /* it has just given up its leadership to raise its term */
             replica_effects(r);
         } else {
             replica_fail(r, STATUS_FAULTY, "the Raft state on disk is inconsistent: %s",
