@@ -75,10 +75,10 @@ static void add_full(struct problems *ps, const struct queue *q)
         return;
     int64_t raised = limit_bytes > 0 && limit_bytes < INT64_MAX / 2 ? 2 * limit_bytes : -1;
     remedy_workers(ps, q);
-    remedy_run(ps,
-               &(struct remedy_command){
-                   "raise the limit", "topic config", .operands = { q->topic },
-                   .options = { "--set", problems_text(ps, "retention.bytes=%" PRId64, raised) } });
+    remedy_run(ps, &(struct remedy_command){
+                       "raise the limit", "topic config", .operands = { q->topic },
+                       .options = { "--set", problems_text(ps, "retention.bytes=%" PRId64 "%s",
+                                                           raised, raised < 1000 ? "B" : "") } });
     remedy_give_up(ps, q);
 }
 
