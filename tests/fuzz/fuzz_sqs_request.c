@@ -13,6 +13,8 @@ static void request(struct flotilla *f, char *line, char handle[QUEUE_RECEIPT_TE
                     struct arena *a)
 {
     const char *operation = strsep(&line, " "), *body = strsep(&line, "$"), *received;
+    if (operation[0] == '\0')
+        return; /* that would be the Query protocol, which responds with XML */
     if (line != NULL) body = arena_printf(a, "%s%s%s", body, handle, line);
     struct sim_http *h =
         sim_http_start(f, &(struct sim_http_request){ .broker = 1,
