@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "common/base/order.h"
+#include "common/config/topic_role.h"
 #include "controller/api/subscription_sweeper.h"
 #include "controller/state/stored_subscriptions.h"
 #include "proto/queue_finding.h"
@@ -52,6 +53,26 @@ static void add_unreadable_note(struct store *store, const struct subscription_l
         "flotilla group reset");
 }
 
+/* As in the broker's own report, the loss is resolved once unfinished records no longer expire. */
+static bool report_unfinished(struct store *store, const struct subscription_loss *loss,
+                              struct cluster_status_response *s, struct arena *scratch,
+                              struct arena *a)
+{
+    struct topic_config c = topic_config_default();
+    struct config_rows rows;
+    ASSERT(query_topic_configs(store, scratch, loss->topic_id, &rows) == STATUS_OK);
+    for (size_t i = 0; i < rows.n; i++)
+        topic_config_apply(&c, slice_of_text(rows.at[i].name), slice_of_text(rows.at[i].value));
+    topic_role_resolve(&c, loss->topic_id, loss->topic, /* is_internal */ false);
+    if (c.has_queue_retention && !c.role.has_period) return true;
+    return add_queue_finding(&s->queue_findings, a,
+                             &(struct queue_finding){ .kind = QUEUE_FINDING_EXPIRED,
+                                                      .topic = loss->topic,
+                                                      .group_id = loss->group,
+                                                      .records = loss->records,
+                                                      .is_compacted = c.is_compacted });
+}
+
 static bool report_note(struct store *store, const struct subscription_loss *loss,
                         struct cluster_status_response *s, struct arena *scratch,
                         struct problems *own)
@@ -61,6 +82,8 @@ static bool report_note(struct store *store, const struct subscription_loss *los
                   topic.state == TOPIC_ACTIVE;
     bool is_deletion = loss->cause == SUBSCRIPTION_LOSS_DELETION;
     if (exists == is_deletion) return true;
+    if (loss->cause == SUBSCRIPTION_LOSS_UNFINISHED)
+        return report_unfinished(store, loss, s, scratch, own->arena);
     if (loss->cause == SUBSCRIPTION_LOSS_UNREADABLE) {
         if (!is_unreadable_listed(&s->findings, loss))
             add_unreadable_note(store, loss, scratch, own);

@@ -1,4 +1,4 @@
-/* Reports the notes of what subscriptions have missed (controller/state/stored_subscriptions.h) in the
+/* Reports the notes of what subscriptions and share groups have missed (stored_subscriptions.h) in the
  * status. A broker's own report ends when it restarts, and a deleted topic has no broker. */
 #ifndef FLOTILLA_CONTROLLER_API_SUBSCRIPTION_LOSSES_H
 #define FLOTILLA_CONTROLLER_API_SUBSCRIPTION_LOSSES_H

@@ -163,10 +163,10 @@ static void sweep_periods(struct subscription_sweeper *s)
     }
 }
 
-static bool is_loss_of_feed(const struct queue_finding *f)
+static bool is_loss(const struct queue_finding *f)
 {
     return (f->kind == QUEUE_FINDING_EXPIRED || f->kind == QUEUE_FINDING_FEED_UNREADABLE) &&
-           queue_name_before(f->group_id, FEED_GROUP_SUFFIX).n > 0;
+           f->group_id.n > 0;
 }
 
 static void store_loss(struct subscription_sweeper *s, const struct subscription_losses *stored,
@@ -174,6 +174,8 @@ static void store_loss(struct subscription_sweeper *s, const struct subscription
 {
     struct topic_row topic, queue;
     struct slice name = queue_name_before(f->group_id, FEED_GROUP_SUFFIX);
+    bool is_of_feed = name.n > 0;
+    if (!is_of_feed) name = f->topic;
     if (query_topic_by_name(swept_store(s), &s->arena, f->topic, &topic) != STATUS_OK ||
         query_topic_by_name(swept_store(s), &s->arena, name, &queue) != STATUS_OK ||
         queue.state != TOPIC_ACTIVE)
@@ -181,14 +183,16 @@ static void store_loss(struct subscription_sweeper *s, const struct subscription
     struct subscription_loss loss = {
         .topic_id = topic.topic_id,
         .topic = f->topic,
-        .cause = f->kind == QUEUE_FINDING_EXPIRED ? SUBSCRIPTION_LOSS_LOG_START
-                                                  : SUBSCRIPTION_LOSS_UNREADABLE,
+        .group = is_of_feed ? SLICE_NULL : f->group_id,
+        .cause = f->kind != QUEUE_FINDING_EXPIRED ? SUBSCRIPTION_LOSS_UNREADABLE
+                 : is_of_feed                     ? SUBSCRIPTION_LOSS_LOG_START
+                                                  : SUBSCRIPTION_LOSS_UNFINISHED,
         .records = f->records,
         .noted_ms = env_wall_ms(s->controller->env),
     };
     for (const struct subscription_loss *l = stored->at; l < stored->at + stored->n; l++) {
         if (!uuid_equal(l->queue_id, queue.topic_id) || !uuid_equal(l->topic_id, topic.topic_id) ||
-            l->cause != loss.cause)
+            l->cause != loss.cause || !slice_equal(l->group, loss.group))
             continue;
         if (l->records >= loss.records) return;
         if (loss.noted_ms - l->noted_ms >= NOTE_PAUSE_MS) break;
@@ -209,7 +213,7 @@ static void store_reported_losses(struct subscription_sweeper *s,
         if (sessions_find(s->controller->sessions, brokers.at[i].node_id, &facts))
             (void)queue_findings_add_all(&all, &s->arena, &facts.queue_findings);
     for (uint32_t i = 0; i < all.n; i++)
-        if (is_loss_of_feed(&all.at[i])) store_loss(s, stored, &all.at[i]);
+        if (is_loss(&all.at[i])) store_loss(s, stored, &all.at[i]);
 }
 
 static void sweep_losses(struct subscription_sweeper *s)
@@ -256,7 +260,7 @@ static uint64_t count_lost(const struct queue_finding_array *all)
 {
     uint64_t records = 0;
     for (uint32_t i = 0; i < all->n; i++)
-        if (is_loss_of_feed(&all->at[i])) records += (uint64_t)all->at[i].records;
+        if (is_loss(&all->at[i])) records += (uint64_t)all->at[i].records;
     return records;
 }
 

@@ -5,7 +5,7 @@
  *   and backups copy the progress later than the setting, so a failover or a restore may still need them.
  * - The notes of losses (stored_subscriptions.h), after a day.
  *
- * It also stores such a note for each loss that a broker reports.
+ * It also stores such a note for each loss that a broker reports, including those of share groups.
  *
  * It keeps no state that a new leader would miss. Owned by struct controller, and used only on the event
  * loop. */

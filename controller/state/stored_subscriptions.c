@@ -1,11 +1,13 @@
 #include "controller/state/stored_subscriptions.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/base/feature_level.h"
 #include "common/base/limits.h"
+#include "common/base/siphash.h"
 #include "common/base/text.h"
 #include "controller/plan/mirror_steps.h"
 #include "controller/state/applying.h"
@@ -229,29 +231,42 @@ void stored_subscriptions_forget_topic(struct applying *a, struct uuid topic_id)
 /* ---- losses ---- */
 
 /* The name goes on with the cause and the topic's id. The value is "RECORDS,NOTED_MS,TOPIC", with
- * one more than the records. */
+ * one more than the records. A group's note has the group and its hash instead of the topic. */
 #define LOSS_PREFIX KEPT_SETTING_PREFIX "loss."
 
 struct config_entry subscription_loss_entry(const struct subscription_loss *loss, struct arena *a)
 {
     char id[UUID_HEX_SIZE];
+    bool is_of_group = loss->cause == SUBSCRIPTION_LOSS_UNFINISHED;
+    struct slice subject = is_of_group ? loss->group : loss->topic;
+    if (is_of_group)
+        snprintf(id, sizeof id, "%016" PRIx64, siphash(&(struct siphash_secret){ 0 }, subject).low);
+    else
+        uuid_to_hex(loss->topic_id.bytes, id);
     return (struct config_entry){
-        slice_of_text(arena_printf(a, LOSS_PREFIX "%d%s", (int)loss->cause,
-                                   uuid_to_hex(loss->topic_id.bytes, id))),
+        slice_of_text(arena_printf(a, LOSS_PREFIX "%d%s", (int)loss->cause, id)),
         slice_of_text(arena_printf(a, "%" PRId64 ",%" PRId64 ",%.*s", loss->records + 1,
-                                   loss->noted_ms, SHOWN(loss->topic))),
+                                   loss->noted_ms, SHOWN(subject))),
     };
 }
 
 static bool parse_loss(struct slice name, struct slice value, struct arena *a,
                        struct subscription_loss *out)
 {
-    const uint8_t *comma = value.n > 0 ? memrchr(value.at, ',', value.n) : NULL;
-    if (comma == NULL || !slice_take_prefix(&name, LOSS_PREFIX) || name.n == 0) return false;
+    struct slice subject = value;
+    for (int commas = 0; commas < 2 && subject.n > 0; subject = slice_after(subject, 1))
+        commas += subject.at[0] == ',';
+    if (subject.n == 0 || !slice_take_prefix(&name, LOSS_PREFIX) || name.n == 0) return false;
     out->cause = (enum subscription_loss_cause)(name.at[0] - '0');
     out->records = subscription_offset(value, 0) - 1;
     out->noted_ms = subscription_offset(value, 1);
-    out->topic = arena_slice(a, slice_after(value, (size_t)(comma + 1 - value.at)));
+    if (out->cause == SUBSCRIPTION_LOSS_UNFINISHED) {
+        out->group = arena_slice(a, subject);
+        out->topic = out->queue;
+        out->topic_id = out->queue_id;
+        return true;
+    }
+    out->topic = arena_slice(a, subject);
     return uuid_from_hex(slice_after(name, 1), out->topic_id.bytes);
 }
 

@@ -68,15 +68,17 @@ struct subscribing_queues stored_subscribers_with_history(struct store *s, struc
 /* ---- losses ---- */
 
 /* A note that a queue has missed records of a topic. It is a hidden setting of the queue, so it outlasts
- * the topic and every restart. */
+ * the topic and every restart. For a share group's loss, the topic itself is the queue. */
 struct subscription_loss {
     struct uuid queue_id, topic_id;
     struct slice queue, topic;
+    struct slice group; /* its label; only with SUBSCRIPTION_LOSS_UNFINISHED */
     /* The numbers are stored. */
     enum subscription_loss_cause {
         SUBSCRIPTION_LOSS_DELETION = 0,   /* of the topic; it counts only once the topic is gone */
         SUBSCRIPTION_LOSS_LOG_START = 1,  /* a trim or retention has passed the subscription */
         SUBSCRIPTION_LOSS_UNREADABLE = 2, /* a body filter could not read the records */
+        SUBSCRIPTION_LOSS_UNFINISHED = 3, /* retention has passed a share group */
     } cause;
     int64_t records; /* -1: unknown */
     int64_t noted_ms;
@@ -89,8 +91,8 @@ struct subscription_losses {
 
 enum { SUBSCRIPTION_LOSS_LISTED_MS = 24 * 3600 * 1000 };
 
-/* For a command that sets the queue's settings. It replaces a note with that topic and cause. The arenas
- * of these two must have no limit. */
+/* For a command that sets the queue's settings. It replaces a note with that topic, group and cause.
+ * The arenas of these two must have no limit. */
 struct config_entry subscription_loss_entry(const struct subscription_loss *loss, struct arena *a);
 struct subscription_losses stored_subscription_losses(struct store *s, struct arena *a);
 

@@ -724,6 +724,29 @@ TEST(expired_jobs_are_a_problem_but_trimmed_ones_are_not)
     assert_true(operator_resolves(&op, SETTLE_MS));
 }
 
+TEST(expired_jobs_stay_a_problem_after_every_broker_has_restarted)
+{
+    struct scene *s = *state;
+    RUN("group reset a,b t --share --to beginning --yes");
+    append(s, "abc");
+    share_admin_configure_topic(s->k, "t",
+                                SETTINGS(TOPIC_QUEUE_RETENTION, "false", "retention.ms", "1000",
+                                         "retention.bytes", "-1"));
+    assert_true(operator_awaits(&op, PROBLEM_QUEUE_RECORDS_EXPIRED));
+    flotilla_run(s->f, SEVERAL_CHECKS_MS);
+    for (int n = 1; n <= BROKERS; n++) {
+        flotilla_stop(s->f, BROKER(n));
+        flotilla_start(s->f, BROKER(n));
+    }
+    flotilla_run(s->f, 60000);
+    RUN("cluster status");
+    assert_non_null(strstr(op.output, "deleted 3 records of topic t that share group g had"));
+    assert_non_null(strstr(op.output, "deleted 3 records of topic t that share group a,b had"));
+    set(s, TOPIC_QUEUE_RETENTION, "true");
+    flotilla_run(s->f, SEVERAL_CHECKS_MS);
+    assert_false(operator_sees(&op, PROBLEM_QUEUE_RECORDS_EXPIRED));
+}
+
 TEST(expired_jobs_are_reported_in_a_partition_that_was_added_while_their_group_was_idle)
 {
     struct scene *s = *state;
