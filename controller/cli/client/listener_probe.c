@@ -154,14 +154,15 @@ static bool is_conclusive(const struct probe *p)
     return proofs > (l->published == l->n ? 1 : 0);
 }
 
-static bool has_expired_certificate(struct problems *ps, int32_t broker)
+/* Its message, or null. */
+static struct slice expired_certificate(struct problems *ps, int32_t broker)
 {
     const char *name = problems_text(ps, "broker-%d", broker);
     for (uint32_t i = 0; i < ps->list->n; i++)
         if (problem_code_of(ps->list->at[i].code) == PROBLEM_CERTIFICATE_EXPIRED &&
             slice_equal_text(ps->list->at[i].object, name))
-            return true;
-    return false;
+            return ps->list->at[i].message;
+    return SLICE_NULL;
 }
 
 static void add_unreachable(struct problems *ps, const struct probe *p, const char *name)
@@ -172,7 +173,12 @@ static void add_unreachable(struct problems *ps, const struct probe *p, const ch
                       p->call.err.text))
         return;
     /* The broker has accepted the connection, so the address and the firewall are not at fault. */
-    if (p->outcome == OUTCOME_CLOSED && has_expired_certificate(ps, broker)) {
+    struct slice cause = expired_certificate(ps, broker);
+    if (p->outcome == OUTCOME_CLOSED && cause.n > 0) {
+        struct problem_brief *brief = arena_alloc(ps->arena, sizeof *brief);
+        ASSERT(brief != NULL);
+        *brief = (struct problem_brief){ .cause = cause }; /* for cause_view.h */
+        ps->list->at[ps->list->n - 1].brief = brief;
         remedy_act(ps, REMEDY_REPAIR, REMEDY_BROKER(broker),
                    "renew the certificate of broker %d that certificate_expired names", broker);
         return;

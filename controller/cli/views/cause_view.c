@@ -1,8 +1,10 @@
 #include "controller/cli/views/cause_view.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "common/base/array.h"
+#include "controller/cli/format/escape.h"
 #include "controller/cli/views/problem_view.h"
 
 enum { CAUSES_SHOWN = 5, TOPICS_SHOWN = 3 };
@@ -91,10 +93,38 @@ static bool is_one_of(const struct problem *p, const struct problem *const *all,
     return false;
 }
 
+static bool is_effect_of(const struct problem *p, const struct problem *const *causes, size_t n)
+{
+    for (size_t i = 0; i < n && p->brief != NULL; i++)
+        if (slice_equal(p->brief->cause, causes[i]->message)) return true;
+    return false;
+}
+
+/* They come first, because they also explain why nodes are offline. Returns their number. */
+static size_t add_expired_certificates(const struct problem_array *all,
+                                       const struct problem *shown[CAUSES_SHOWN], struct text *text)
+{
+    size_t n = 0;
+    for (uint32_t at = 0; at < all->n && n < CAUSES_SHOWN; at++) {
+        const struct problem *p = &all->at[at];
+        if (!slice_equal_text(p->code, "certificate_expired")) continue;
+        struct problem cause = *(shown[n++] = p);
+        problem_view_add(&(struct problem_array){ .at = &cause, .n = 1 }, text);
+        for (uint32_t i = 0; i < all->n; i++) {
+            if (!is_effect_of(&all->at[i], &p, 1)) continue;
+            char *line = escape_line(all->at[i].message);
+            text_add(text, "  effect  %s\n", line);
+            free(line);
+        }
+    }
+    return n;
+}
+
 /* An unavailable partition keeps its paragraph, because it has remedies of its own. */
 void cause_view_add(const struct cluster_status_response *s, struct text *text)
 {
-    const struct problem *causes[CAUSES_SHOWN];
+    const struct problem *certificates[CAUSES_SHOWN], *causes[CAUSES_SHOWN];
+    size_t certificates_n = add_expired_certificates(&s->problems, certificates, text);
     int32_t broker_ids[CAUSES_SHOWN];
     size_t causes_n = 0;
     for (uint32_t i = 0; i < s->brokers.n && causes_n < CAUSES_SHOWN; i++) {
@@ -106,7 +136,8 @@ void cause_view_add(const struct cluster_status_response *s, struct text *text)
     bool hides_degraded = causes_n > 0 && explains_all_degraded(s);
     for (uint32_t i = 0; i < s->problems.n; i++) {
         const struct problem *p = &s->problems.at[i];
-        if (is_one_of(p, causes, causes_n) ||
+        if (is_one_of(p, causes, causes_n) || is_one_of(p, certificates, certificates_n) ||
+            is_effect_of(p, certificates, certificates_n) ||
             (hides_degraded && slice_equal_text(p->code, "partition_degraded")))
             continue;
         if (p->severity == PROBLEM_SEVERITY_CRITICAL &&

@@ -1,5 +1,6 @@
 /* Shows the problems of a status with their causes first. The partitions that a broker's problem
- * explains are summarized beneath it. Pure. */
+ * explains are summarized beneath it, and so are the listeners that an expired certificate makes
+ * unreachable, whose `brief` has its message as the cause. Pure. */
 #ifndef FLOTILLA_CLI_CAUSE_VIEW_H
 #define FLOTILLA_CLI_CAUSE_VIEW_H
 

@@ -165,6 +165,11 @@ def test_broker_starts_with_an_expired_listener_and_serves_the_others(cluster):
         connect(cluster)
     wait_for_status(cluster, "certificate_expired")
     status = cluster.flotilla("cluster", "status", "--listener", "public")
+    first = status.split("\n\n")[1]
+    assert first.startswith("error certificate_expired: a certificate of broker 1 ")
+    assert "  effect  broker 1 cannot be reached on listener public: " in first
+    assert "listener_unreachable" not in status and "firewall" not in status
+    status = cluster.flotilla("cluster", "status", "--listener", "public", "--all")
     assert "renew the certificate of broker 1" in status and "firewall" not in status
     with installed(cluster, cert=FILES["cert"]), connect(cluster) as alice:
         describe_topic(alice)
