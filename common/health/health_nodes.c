@@ -3,7 +3,9 @@
 
 #include "common/base/host_port.h"
 #include "common/base/limits.h"
+#include "common/base/order.h"
 #include "common/base/slow_reason.h"
+#include "common/base/time_text.h"
 #include "common/health/health.h"
 
 #define LAPSED "the certificate that it last used has expired"
@@ -140,6 +142,28 @@ static void check_serving_broker(struct problems *ps, const struct cluster_statu
                    "repair its machine; other brokers lead until it recovers");
 }
 
+/* A restart shows that the work goes on, so the hour begins again. */
+static void check_maintenance(struct problems *ps, const struct cluster_status_response *s,
+                              const struct cluster_status_broker *b, const char *id)
+{
+    enum { HOUR_MS = 3600000 };
+    if (!slice_equal_text(b->mode, "maintenance")) return;
+    int64_t since_ms = b->registered_ms;
+    for (uint32_t i = 0; i < s->operations.n; i++) {
+        const struct cluster_status_operation *o = &s->operations.at[i];
+        if (o->kind == OPERATION_KIND_MAINTENANCE && o->broker_id == b->node_id)
+            since_ms = max_i64(since_ms, o->started_ms);
+    }
+    if (since_ms > 0 && s->wall_ms - since_ms >= HOUR_MS &&
+        problems_add(ps, PROBLEM_BROKER_LEFT_IN_MAINTENANCE, id,
+                     "broker %s has been running in maintenance mode since %s, so the other "
+                     "brokers lead its partitions and rebalances wait",
+                     id, time_text_of(since_ms).text))
+        remedy_run(ps, &(struct remedy_command){ "if the work is done, end the mode",
+                                                 "broker maintenance", .operands = { id },
+                                                 .options = { "--off" } });
+}
+
 static void add_offline_broker(struct problems *ps, const struct cluster_status_response *s,
                                const struct cluster_status_broker *b, const char *id)
 {
@@ -166,6 +190,7 @@ static void check_broker(struct problems *ps, const struct cluster_status_respon
     const char *id = problems_text(ps, "%d", b->node_id);
     if (health_broker_serves(b)) {
         check_serving_broker(ps, b, id);
+        check_maintenance(ps, s, b, id);
     } else if (slice_equal_text(b->state, "held")) {
         add_wiped_broker(ps, b, id);
     } else if (slice_equal_text(b->state, "unknown")) {

@@ -83,6 +83,13 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .remedy = "Start it when the work is done.",
         .page = "operations/broker-maintenance.md",
     },
+    [PROBLEM_BROKER_LEFT_IN_MAINTENANCE] = {
+        "broker_left_in_maintenance", PROBLEM_SEVERITY_WARNING, "broker",
+        .alerting = TICKET_AFTER(180),
+        .meaning = "The broker has run in maintenance mode for an hour.",
+        .remedy = "End the mode.",
+        .page = "operations/broker-maintenance.md",
+    },
     [PROBLEM_BROKER_UNREPORTED] = {
         "broker_unreported", PROBLEM_SEVERITY_ERROR, "broker",
         .forbids_stop = true,

@@ -339,6 +339,21 @@ TEST(a_broker_that_is_stopped_for_maintenance_sends_nothing_until_the_mode_ends)
     end_scene();
 }
 
+TEST(a_broker_that_is_left_in_maintenance_is_listed_an_hour_after_its_start)
+{
+    begin_scene(1, 1);
+    assert_int_equal(operator_runs(&op, "broker maintenance 3 --wait"), 0);
+    flotilla_run(f, 10 * MINUTE);
+    flap(BROKER(3), /* crashes */ false, 1);
+    flotilla_run(f, 52 * MINUTE);
+    assert_false(operator_sees(&op, PROBLEM_BROKER_LEFT_IN_MAINTENANCE));
+    flotilla_run(f, 10 * MINUTE);
+    assert_true(operator_sees(&op, PROBLEM_BROKER_LEFT_IN_MAINTENANCE));
+    assert_true(operator_resolves(&op, 2 * MINUTE));
+    INVARIANT("Calm", CHAT->requests == 0);
+    end_scene();
+}
+
 TEST(a_crash_pages_although_the_maintenance_mode_was_left_on)
 {
     begin_scene(1, 1);
@@ -391,6 +406,8 @@ TEST(a_certificate_that_disconnects_the_brokers_stays_listed_and_pages)
     for (int node = BROKER(1); node <= BROKER(NODES); node++) flotilla_kill(f, node, SIM_KILL);
     WITHIN("Reach", MINUTE + NOTICE_MS, PAGER->alerts[PROBLEM_CERTIFICATE_EXPIRED].is_open);
     assert_true(operator_sees(&op, PROBLEM_CERTIFICATE_EXPIRED));
+    assert_int_equal(operator_runs(&op, "cluster status"), 0);
+    assert_ptr_equal(strchr(op.output, '\n'), strstr(op.output, "\n\nerror certificate_expired"));
     assert_false(mentions("cluster status", "on a new, empty one"));
     WITHIN("Reach", 2 * MINUTE, PAGER->alerts[PROBLEM_NO_ACTIVE_BROKER].is_open);
     assert_non_null(strstr(PAGER->body, "no broker is active; broker 1: the certificate"));
@@ -509,6 +526,7 @@ TEST(no_code_ends_while_what_it_names_is_silent_and_each_ends_when_that_reports)
     static const char seen_by_leader[] =
         "controller_offline controller_data_lost controller_not_in_sync controller_not_member "
         "controller_outdated broker_offline broker_in_maintenance broker_unreported "
+        "broker_left_in_maintenance "
         "broker_data_lost broker_rejected broker_outdated node_restarting node_disputed "
         "partition_unavailable partition_degraded partition_changing partition_shares_machine "
         "partition_quorum_exposed topic_not_adopted topic_schema_missing";
