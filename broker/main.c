@@ -20,6 +20,7 @@ static enum status open_broker(struct env *env, const struct config *config, voi
         .config = b->config,
         .metrics = b->node.metrics,
         .gateway = b->gateway,
+        .service = b->node.service,
         .at_limit = &b->node.http_limit,
     };
     return http_api_server_open(&opts, &b->http_api_server, err);

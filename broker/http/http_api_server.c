@@ -18,6 +18,7 @@
 #include "broker/sqs/sqs.h"
 #include "common/base/assert.h"
 #include "common/net/http.h"
+#include "common/rpc/request_errors.h"
 
 enum {
     /* Longer than that of common load balancers, so that they close an idle connection first. */
@@ -93,6 +94,12 @@ static double connections(void *arg)
     return s->http != NULL ? http_connections(s->http) : 0;
 }
 
+static void on_handshake_failed(void *owner, const struct env_ip *ip, const char *reason)
+{
+    const struct http_api_server *s = owner;
+    request_errors_add_handshake(s->opts.service, ip, "http_api", reason, env_now_ms(s->opts.env));
+}
+
 static enum status start_listening(struct http_api_server *s, struct err *err)
 {
     const struct config_broker *config = s->opts.config;
@@ -108,6 +115,8 @@ static enum status start_listening(struct http_api_server *s, struct err *err)
                     .idle_timeout_s = IDLE_TIMEOUT_S,
                     .buffer_bytes = BUFFER_BYTES_MAX },
         .site = &s->site,
+        .on_handshake_failed = on_handshake_failed,
+        .owner = s,
     };
     uint64_t affordable =
         env_descriptor_limit(opts.env) / DESCRIPTOR_SHARE / DESCRIPTORS_PER_CONNECTION;

@@ -15,6 +15,7 @@ struct http_api_server_opts {
     const struct config_broker *config;
     struct metrics *metrics;
     struct gateway *gateway;
+    struct service *service; /* records failed handshakes */
     struct listener_limit *at_limit;
 };
 

@@ -22,6 +22,7 @@
 #include "common/env/env_uv.h"
 #include "common/net/http_certificate.h"
 #include "common/net/http_connections.h"
+#include "common/net/http_handshakes.h"
 #include "common/net/http_probes.h"
 #include "common/net/http_upload.h"
 #include "common/tls/tls.h"
@@ -47,6 +48,7 @@ struct http {
     uint16_t port;
     struct MHD_Daemon *daemon;
     struct http_connections connections;
+    struct http_handshakes handshakes;
     atomic_uint requests_n;
     atomic_int drained_socket; /* -1 until http_drain */
     bool has_reload_failed;
@@ -295,6 +297,7 @@ static void on_connection(void *arg, struct MHD_Connection *connection, void **s
     struct http *h = arg;
     struct http_connection *c = *state;
     if (event != MHD_CONNECTION_NOTIFY_STARTED) {
+        http_handshakes_end(&h->handshakes, c);
         http_connections_remove(&h->connections, c);
         http_certificate_unref(c->certificate);
         free(c);
@@ -310,6 +313,7 @@ static void on_connection(void *arg, struct MHD_Connection *connection, void **s
     pthread_mutex_lock(&h->mutex);
     if (h->certificate != NULL) c->certificate = http_certificate_use(h->certificate, connection);
     pthread_mutex_unlock(&h->mutex);
+    if (c->certificate != NULL) http_handshakes_begin(c, connection);
     stop_preempting();
 }
 
@@ -457,6 +461,7 @@ enum status http_open(const struct http_opts *opts, struct http **out, struct er
     list_init(&h->connections.open);
     h->budget.bytes_max = h->opts.limits.buffer_bytes;
     h->probes = http_probes_new(&h->opts);
+    http_handshakes_init(&h->handshakes, &h->opts);
     pthread_mutex_init(&h->mutex, NULL);
     enum status s = start(h, err);
     *out = s == STATUS_OK ? h : NULL;
@@ -506,6 +511,7 @@ void http_close(struct http *h)
     if (h->daemon != NULL) MHD_stop_daemon(h->daemon);
     if (h->drained_socket >= 0) close(h->drained_socket);
     http_probes_free(h->probes);
+    http_handshakes_close(&h->handshakes);
     http_certificate_unref(h->certificate);
     free(h->token);
     pthread_mutex_destroy(&h->mutex);

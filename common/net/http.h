@@ -36,6 +36,8 @@ struct http_opts {
     /* Runs on a connection's thread. Without a token, a request with another Host header, which may
      * be NULL, gets neither metrics nor reasons. NULL accepts every one. */
     bool (*is_safe_host)(void *owner, const char *host);
+    /* Called on the loop, within a second or two. May be NULL. */
+    void (*on_handshake_failed)(void *owner, const struct env_ip *ip, const char *reason);
     struct metrics *metrics; /* may be NULL */
     void *owner;
     uint64_t stall_ms; /* without a response from the loop, after which it counts as hung; 0: 2 s */

@@ -14,9 +14,10 @@ struct http_connection {
     char address[ENV_PEER_TEXT_SIZE];
     int socket;
     struct http_connections *all;
-    bool is_waiting;  /* its request is being delayed on purpose */
-    bool is_shed;     /* it was told to come back later, so it makes room first */
-    bool may_be_late; /* its request has come after a silence */
+    bool is_waiting;      /* its request is being delayed on purpose */
+    bool is_shed;         /* it was told to come back later, so it makes room first */
+    bool may_be_late;     /* its request has come after a silence */
+    bool is_in_handshake; /* of TLS */
     struct http_certificate *certificate; /* NULL without TLS */
     uint64_t responded_us;                /* its latest response, or else its start */
     atomic_uint_fast64_t idle_since_us;   /* UINT64_MAX once it is evicted */

@@ -9,6 +9,7 @@
 #include "common/config/http_host.h"
 #include "common/net/http_connections.h"
 #include "common/rpc/http_login.h"
+#include "common/rpc/request_errors.h"
 #include "common/security/access.h"
 #include "controller/api/registry_route.h"
 
@@ -198,6 +199,13 @@ static void stop(struct http_site *site)
     registry_server_stop(CONTAINER_OF(site, struct registry_server, site));
 }
 
+static void on_handshake_failed(void *owner, const struct env_ip *ip, const char *reason)
+{
+    struct controller *c = owner;
+    request_errors_add_handshake(c->node.service, ip, "schema_registry", reason,
+                                 env_now_ms(c->env));
+}
+
 /* Raft and the database must not run out of file descriptors. */
 static struct http_limits limits_of(struct env *env)
 {
@@ -238,6 +246,8 @@ enum status registry_server_open(struct controller *controller, struct registry_
                               .name = "schema_registry",
                               .at_limit = &controller->node.http_limit,
                               .limits = limits_of(controller->env),
+                              .on_handshake_failed = on_handshake_failed,
+                              .owner = controller,
                               .site = &s->site };
     snprintf(opts.at.host, sizeof opts.at.host, "%s", at->host);
     enum status status = http_open(&opts, &s->http, err);

@@ -2,12 +2,13 @@
 
 import json
 import select
+import socket
 import ssl
 import subprocess
 from contextlib import closing, suppress
 
 import pytest
-from cluster import build_bin, eventually
+from cluster import HOST, build_bin, eventually
 from servers.http_api import Response, http_api_of, records_path, with_http_api
 from servers.identity_provider import IdentityProvider, OAuthCluster
 from servers.sqs_clients import bodies, error_of, receive, sqs_client
@@ -47,6 +48,25 @@ def user(cluster, anonymous, provider):
         return api
 
     return with_permission_on_orders
+
+
+def test_failed_handshakes_are_listed_but_health_checks_are_not(cluster, anonymous):
+    def connect(source):
+        return socket.create_connection((HOST, anonymous.port), 60, (source, 0))
+
+    def failing():
+        clients = cluster.ask("cluster", "connections", "--clients")["clients"]
+        return {c["address"] for c in clients for e in c["errors"]
+                if e["cause"] == "a failed handshake" and e["message"].startswith("on listener http_api, ")}
+
+    connect("127.0.0.11").close()
+    cluster.ssl_context().wrap_socket(connect("127.0.0.12"), server_hostname=HOST).close()
+    with pytest.raises(ssl.SSLCertVerificationError):
+        ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).wrap_socket(connect("127.0.0.13"), server_hostname=HOST)
+    with connect("127.0.0.14") as plain:
+        plain.sendall(b"GET /topics HTTP/1.1\r\n\r\n")
+    eventually("both are listed", lambda: failing() >= {"127.0.0.13", "127.0.0.14"})
+    assert not failing() & {"127.0.0.11", "127.0.0.12"}
 
 
 def test_every_route_needs_valid_credentials(cluster, anonymous, provider):
