@@ -35,17 +35,38 @@ static bool advise_command(struct problems *ps, const struct cluster_status_mirr
     return true;
 }
 
-static void advise(struct problems *ps, enum problem_code code, const char *mirror)
+static bool is_source_unreadable(const struct cluster_status_response *s, const char *mirror)
 {
-    if (code == PROBLEM_MIRROR_BEHIND)
-        remedy_wait(ps);
-    else if (code == PROBLEM_MIRROR_SOURCE_USED)
+    for (uint32_t i = 0; i < s->mirror_findings.n; i++)
+        if (slice_equal_text(s->mirror_findings.at[i].mirror, mirror) &&
+            code_of(s->mirror_findings.at[i].kind) == PROBLEM_MIRROR_SOURCE_UNREADABLE)
+            return true;
+    return false;
+}
+
+/* A failover is no `run` remedy, because only the operator knows whether the source is lost. */
+static void advise(struct problems *ps, const struct cluster_status_response *s,
+                   enum problem_code code, const char *mirror)
+{
+    if (code == PROBLEM_MIRROR_SOURCE_UNREADABLE ||
+        (code == PROBLEM_MIRROR_BEHIND && is_source_unreadable(s, mirror))) {
+        remedy_act(
+            ps, REMEDY_REPAIR, REMEDY_NO_NODE,
+            "repair the source, the connection to it or the login; flotilla mirror status %s has the details",
+            mirror);
+        remedy_act(
+            ps, REMEDY_REPAIR, REMEDY_NO_NODE,
+            "if the source is lost, give up what is not copied with flotilla mirror failover %s",
+            mirror);
+    } else if (code == PROBLEM_MIRROR_SOURCE_USED) {
         remedy_act(
             ps, REMEDY_REPAIR, REMEDY_NO_NODE,
             "move the source's clients here; if it is a Flotilla, flotilla mirror return saves its records");
-    else
+    } else {
         remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE,
-                   "remove the cause; flotilla mirror status %s has the details", mirror);
+                   "remove the cause%s; flotilla mirror status %s has the details",
+                   code == PROBLEM_MIRROR_BEHIND ? ", or wait while the lag shrinks" : "", mirror);
+    }
 }
 
 void health_of_mirrors(struct problems *ps, const struct cluster_status_response *s)
@@ -58,6 +79,6 @@ void health_of_mirrors(struct problems *ps, const struct cluster_status_response
                          f->topic.n > 0 ? ", topic " : "", problems_copy(ps, f->topic),
                          problems_copy(ps, f->kind), problems_copy(ps, f->detail)) &&
             !advise_command(ps, f))
-            advise(ps, code, mirror);
+            advise(ps, s, code, mirror);
     }
 }

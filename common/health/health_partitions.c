@@ -315,11 +315,24 @@ bool health_may_stop_node(const struct cluster_status_response *s)
     return !problems_forbid_stop(&s->problems);
 }
 
-void health_of_partitions(struct problems *ps, const struct cluster_status_response *s)
+/* The status and the alerts show only the first problems of a code. Those should name many topics,
+ * and the applications' topics before the internal ones. */
+enum pass { PASS_FIRST_OF_TOPIC, PASS_REST, PASS_INTERNAL, PASSES };
+
+static void check_pass(struct problems *ps, const struct cluster_status_response *s, enum pass pass)
 {
-    struct slice listed_topic = SLICE_NULL;
+    struct slice listed_topic = SLICE_NULL, degraded_topic = SLICE_NULL,
+                 leaderless_topic = SLICE_NULL;
     for (uint32_t i = 0; i < s->partitions.n; i++) {
         struct examined x = { .ps = ps, .status = s, .p = &s->partitions.at[i] };
+        enum pass own = slice_has_prefix(x.p->topic, "__") ? PASS_INTERNAL : PASS_REST;
+        struct slice *last = x.p->leader_broker_id < 0 ? &leaderless_topic : &degraded_topic;
+        if (own == PASS_REST && x.p->verdict == CLUSTER_STATUS_VERDICT_BLOCKED &&
+            !slice_equal(x.p->topic, *last)) {
+            own = PASS_FIRST_OF_TOPIC;
+            *last = x.p->topic;
+        }
+        if (own != pass) continue;
         if (x.p->is_deleting) {
             check_deletion(&x);
             continue;
@@ -331,4 +344,9 @@ void health_of_partitions(struct problems *ps, const struct cluster_status_respo
         check_forwarding(&x);
         check_transactions(&x);
     }
+}
+
+void health_of_partitions(struct problems *ps, const struct cluster_status_response *s)
+{
+    for (enum pass pass = 0; pass < PASSES; pass++) check_pass(ps, s, pass);
 }

@@ -107,6 +107,39 @@ TEST(replacing_a_broker_is_lossy_unless_it_is_known_to_be_spare)
     assert_false(evaluate(s, PROBLEM_BROKER_DATA_LOST).is_lossy);
 }
 
+TEST(an_outage_names_each_applications_topic_before_further_and_internal_partitions)
+{
+    static const char *const topics[] = { "__consumer_offsets", "clicks", "clicks", "orders" };
+    static const char *const order[] = { "clicks-1", "orders-3", "clicks-2",
+                                         "__consumer_offsets-0" };
+    struct cluster_status_partition all[4];
+    struct cluster_status_response s = { .partitions = { .at = all, .n = 4 } };
+    struct arena arena;
+    for (int i = 0; i < 4; i++)
+        all[i] = (struct cluster_status_partition){ .topic = slice_of_text(topics[i]),
+                                                    .partition = i,
+                                                    .leader_broker_id = -1,
+                                                    .verdict = CLUSTER_STATUS_VERDICT_BLOCKED };
+    arena_init(&arena, SIZE_MAX);
+    assert_true(health_evaluate(&s, HEALTH_LATER_PAGE, &arena));
+    assert_int_equal(s.problems.n, 4);
+    for (int i = 0; i < 4; i++)
+        assert_string_equal(arena_text(&arena, s.problems.at[i].object), order[i]);
+    arena_close(&arena);
+}
+
+TEST(a_mirror_that_is_behind_suggests_a_failover_only_if_its_source_is_unreadable)
+{
+    struct cluster_status_mirror_finding all[] = {
+        { .mirror = slice_of_text("east"), .kind = slice_of_text("behind") },
+        { .mirror = slice_of_text("west"), .kind = slice_of_text("source_unreachable") },
+    };
+    const struct cluster_status_response s = { .mirror_findings = { .at = all, .n = 2 } };
+    assert_non_null(strstr(evaluate(s, PROBLEM_MIRROR_BEHIND).text, "mirror status east"));
+    all[1].mirror = all[0].mirror;
+    assert_non_null(strstr(evaluate(s, PROBLEM_MIRROR_BEHIND).text, "mirror failover east"));
+}
+
 TEST(a_leftover_replica_fails_the_check)
 {
     struct cluster_status_leftover_topic t = { .topic_id = { { 1 } } };
