@@ -88,9 +88,15 @@ void exchange_add_header(struct exchange *x, const char *name, const char *value
 
 /* Names the topic or queue for exchange_note_error. */
 void exchange_set_topic(struct exchange *x, struct slice name);
+struct exchange_error {
+    int status;
+    const char *cause;  /* static, or NULL for the status's name */
+    const char *advice; /* static, or NULL if the request itself is wrong */
+    bool is_of_queue;   /* the client knows its topic as an SQS queue */
+};
 /* The response, or one of its items, is this error. The latest call counts, and the gateway records
- * it for the client. `cause` is static, or NULL for the status's name. */
-void exchange_note_error(struct exchange *x, int status, const char *cause, const char *message);
+ * it for the client. */
+void exchange_note_error(struct exchange *x, struct exchange_error error, const char *message);
 
 /* Charges memory, such as that for decompression, to the budget of all requests until this one ends.
  * The parsed body and the responses to calls are charged already. False: the request is rejected. */

@@ -13,11 +13,10 @@ void exchange_set_topic(struct exchange *x, struct slice name)
     slice_to_text(name, e->topic, sizeof e->topic);
 }
 
-void exchange_note_error(struct exchange *x, int status, const char *cause, const char *message)
+void exchange_note_error(struct exchange *x, struct exchange_error error, const char *message)
 {
     struct noted_error *e = &exchange_state_of(x)->error;
-    e->status = status;
-    e->cause = cause;
+    e->kind = error;
     slice_to_text(slice_of_text(message), e->message, sizeof e->message);
 }
 
@@ -25,7 +24,7 @@ void exchange_errors_report(struct exchange_state *s)
 {
     /* A Kafka connection records its own response, and a readiness probe is no client. */
     bool is_probe = s->x.operation != NULL && strcmp(s->x.operation, "Ready") == 0;
-    if (s->error.status == 0 || s->is_abandoned || s->x.request.principal != NULL || is_probe)
+    if (s->error.kind.status == 0 || s->is_abandoned || s->x.request.principal != NULL || is_probe)
         return;
     s->error.is_recording = true;
     (void)s->transport->run(s->transport, &s->x);
@@ -63,22 +62,25 @@ void exchange_errors_record(struct exchange_state *s)
     bool is_known = s->gateway->opts.config->http_api.authentication == 0 ||
                     s->principal.kind != PRINCIPAL_ANONYMOUS;
     char status[16];
-    snprintf(status, sizeof status, "HTTP %d", noted->status);
+    snprintf(status, sizeof status, "HTTP %d", noted->kind.status);
     /* A 403 is a denial or a throttled request, which have findings of their own. */
-    bool is_mistake = is_known && noted->status < 500 && noted->status != 401 &&
-                      noted->status != 403 && noted->status != 429;
+    bool is_mistake = is_known && noted->kind.status < 500 && noted->kind.status != 401 &&
+                      noted->kind.status != 403 && noted->kind.status != 429;
     bool loses_records = is_too_large || (s->x.is_write && is_mistake);
     struct client_error e = {
         .request = s->x.operation != NULL ? s->x.operation : "unknown",
-        .cause = noted->cause != NULL ? noted->cause : status,
+        .cause = noted->kind.cause != NULL ? noted->kind.cause : status,
         .topic = slice_of_text(is_known ? noted->topic : ""),
         .message = slice_of_text(noted->message),
-        .is_rejection = loses_records || (noted->status == 403 && s->x.retry_after_s == 0),
+        .is_rejection = loses_records || (noted->kind.status == 403 && s->x.retry_after_s == 0),
         .precedes_login = !is_known,
+        .is_of_queue = noted->kind.is_of_queue,
     };
     /* Health checks ask for any path, and applications create what may exist. */
-    if (loses_records || (is_mistake && s->x.operation != NULL && noted->status != 409))
-        e.advice = is_known ? "correct the application's requests" : "send smaller bodies";
+    if (loses_records || (is_mistake && s->x.operation != NULL && noted->kind.status != 409))
+        e.advice = noted->kind.advice != NULL && is_known ? noted->kind.advice
+                   : is_too_large                         ? "send smaller bodies"
+                                                          : "correct the application's requests";
     struct authorizer_client who = { &s->principal, &s->x.request.ip,
                                      .client_id = slice_of_text(GATEWAY_CLIENT_ID) };
     request_errors_add_http(service, &who, is_known ? s->software : "", &e, now_ms);

@@ -66,8 +66,7 @@ struct exchange_state {
     enum exchange_rejection rejection;
     char rejection_text[512];
     struct noted_error {
-        int status; /* 0: none */
-        const char *cause;
+        struct exchange_error kind; /* its status is 0 if there is none */
         char topic[ACTIVITY_NAME_MAX + 1], message[ACTIVITY_MESSAGE_MAX + 1];
         bool is_recording; /* the current run only records it */
     } error;

@@ -72,10 +72,20 @@ json_t *route_kafka_error(enum kafka_error error, struct slice text)
     return error_body(code, message);
 }
 
+static const char *advice_for(json_int_t code)
+{
+    switch (code) {
+    case ROUTE_NO_TOPIC: return "create the topic, or correct its name in the application";
+    case ROUTE_NO_PARTITION: return "grow the topic, or correct the partition in the application";
+    case ROUTE_TOO_LARGE: return "send smaller bodies, or raise the limit that the message names";
+    default: return NULL;
+    }
+}
+
 int route_note_error(struct exchange *x, const json_t *body)
 {
     json_int_t code = json_integer_value(json_object_get(body, "error_code"));
-    exchange_note_error(x, (int)(code / 100), NULL,
+    exchange_note_error(x, (struct exchange_error){ (int)(code / 100), .advice = advice_for(code) },
                         json_string_value(json_object_get(body, "message")));
     if ((code == ROUTE_THROTTLED || code == ROUTE_UNAVAILABLE) && x->retry_after_s == 0)
         x->retry_after_s = 1;

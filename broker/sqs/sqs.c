@@ -128,7 +128,7 @@ static void respond_error(struct exchange *x, enum sqs_service service, const st
 {
     struct sqs_error_type type = sqs_error_type(e->code, service);
     const char *fault = sqs_error_is_senders(e) ? "Sender" : "Receiver";
-    exchange_note_error(x, type.http_status, type.shape, e->message.text);
+    exchange_note_error(x, sqs_error_for_client(e, service), e->message.text);
     if (service == SERVICE_SNS || is_query_protocol(x)) {
         /* Amazon's text differs between its protocols, and old applications compare it. */
         json_t *message =

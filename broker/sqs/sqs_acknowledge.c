@@ -85,6 +85,8 @@ static void read_outcome(struct sqs_entry *entry, const struct acknowledgement *
         sqs_fail_value(&entry->error, "ReceiptHandle", x->handle, "The receipt handle has expired");
     else if (outcome != QUEUE_OUTCOME_DONE)
         fail_handle(&entry->error, x->handle);
+    if (outcome == QUEUE_OUTCOME_NOT_IN_FLIGHT || outcome == QUEUE_OUTCOME_EXPIRED)
+        entry->error.advice = "raise the visibility timeout, or make the workers extend it sooner";
 }
 
 static bool acknowledge(struct sqs_request *r, enum queue_action action)

@@ -84,7 +84,7 @@ static const struct sqs_error *error_of_request(const struct sqs_request *r,
 static void print_failure(struct sqs_request *r, const struct sqs_error *e, json_t *out)
 {
     struct sqs_error_type type = sqs_error_type(e->code, r->service);
-    exchange_note_error(r->exchange, type.http_status, type.shape, e->message.text);
+    exchange_note_error(r->exchange, sqs_error_for_client(e, r->service), e->message.text);
     json_object_set_new(out, "Code", json_string(type.query_code));
     json_object_set_new(out, "Message", sqs_error_message(e));
     json_object_set_new(out, "SenderFault", json_boolean(sqs_error_is_senders(e)));

@@ -69,6 +69,17 @@ struct sqs_error_type sqs_error_type(enum sqs_code code, enum sqs_service servic
                                     sns_types[code].code };
 }
 
+struct exchange_error sqs_error_for_client(const struct sqs_error *e, enum sqs_service service)
+{
+    struct sqs_error_type type = sqs_error_type(e->code, service);
+    struct exchange_error out = { type.http_status, type.shape, e->advice,
+                                  .is_of_queue = service == SERVICE_SQS };
+    if (e->code == SQS_NO_QUEUE)
+        out.advice = out.is_of_queue ? "create the queue, or correct its name in the application"
+                                     : "create the topic, or correct its ARN in the application";
+    return out;
+}
+
 bool sqs_error_is_senders(const struct sqs_error *e)
 {
     return sqs_error_type(e->code, SERVICE_SQS).http_status < 500;
@@ -91,7 +102,7 @@ bool sqs_fail(struct sqs_error *e, enum sqs_code code, const char *format, ...)
     vsnprintf(e->message.text, sizeof e->message.text, format, args);
     va_end(args);
     e->code = code;
-    e->cause = NULL;
+    e->cause = e->advice = NULL;
     return false;
 }
 

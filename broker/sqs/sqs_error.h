@@ -5,6 +5,7 @@
 
 #include <jansson.h>
 
+#include "broker/gateway/exchange.h"
 #include "common/base/err.h"
 #include "common/base/slice.h"
 #include "proto/kafka_error.h"
@@ -53,11 +54,14 @@ struct sqs_error {
     struct err message;
     const char
         *cause; /* NULL, or a QUEUE_CAUSE_* for QueueAdmin, where SQS's codes are too coarse */
+    const char *advice; /* NULL, or what the operator should do, where the code does not tell */
 };
 
 enum sqs_service { SERVICE_SQS, SERVICE_SNS };
 
 struct sqs_error_type sqs_error_type(enum sqs_code code, enum sqs_service service);
+/* What the client's activity and its findings say about it. */
+struct exchange_error sqs_error_for_client(const struct sqs_error *e, enum sqs_service service);
 bool sqs_error_is_senders(const struct sqs_error *e);
 /* The message as a JSON string, even if it quotes invalid text or was cut inside a character. */
 json_t *sqs_error_message(const struct sqs_error *e);

@@ -103,6 +103,7 @@ struct client_error {
     struct slice topic, group, message;
     bool is_rejection;    /* repeating the request cannot succeed */
     bool precedes_login;  /* the user is unknown, and the message names no resource */
+    bool is_of_queue;     /* the client knows `topic` as an SQS queue */
     bool is_handshake;    /* the connection ended before its first request */
     const char *advice;   /* static. NULL if repeating it is normal, or has a finding of its own. */
     struct slice subject; /* errors that differ in it, as in a transactional id, do not add up */

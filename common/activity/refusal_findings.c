@@ -139,10 +139,9 @@ static void explain_rejection(const struct refusal *r, struct problems *ps)
 {
     enum acl_resource_type type = r->rejection.resource_type;
     bool has_name = r->name[0] != '\0';
-    const char *what =
-        problems_text(ps, "was rejected with %s%s", r->rejection.cause,
-                      has_name ? problems_text(ps, " on %s %s", RESOURCES[type].noun, r->name)
-                               : "");
+    const char *noun = r->rejection.is_of_queue ? "queue" : RESOURCES[type].noun;
+    const char *what = problems_text(ps, "was rejected with %s%s", r->rejection.cause,
+                                     has_name ? problems_text(ps, " on %s %s", noun, r->name) : "");
     if (!add(ps, r, what,
              r->rejection.reason[0] != '\0' ? r->rejection.reason : "a retry cannot succeed"))
         return;

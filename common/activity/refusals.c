@@ -129,6 +129,7 @@ void refusals_add_rejection(struct refusals *all, const struct authorizer_client
     slice_to_text(slice_of_text(e->cause), r->rejection.cause, sizeof r->rejection.cause);
     r->rejection.advice = e->advice;
     r->rejection.precedes_login = e->precedes_login;
+    r->rejection.is_of_queue = e->is_of_queue;
     r->rejection.is_handshake = e->is_handshake;
     /* Other messages may name a second resource, which the reader may not be allowed to describe. */
     bool shows_message = e->precedes_login || (e->group.n == 0 && e->topic.n > 0);

@@ -36,7 +36,7 @@ struct refusal {
         struct {
             enum acl_resource_type resource_type; /* of `name`, unless that is empty */
             const char *advice;                   /* static */
-            bool precedes_login, is_handshake;
+            bool precedes_login, is_handshake, is_of_queue;
             char cause[64];
             char reason[ACTIVITY_MESSAGE_MAX + 1];
         } rejection;

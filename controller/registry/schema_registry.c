@@ -143,8 +143,10 @@ static void record_error(struct rest_call *c)
                                      : arena_printf(&c->arena, "the schema registry refuses %s %s",
                                                     c->route->method, c->route->path)),
         .is_rejection = is_incompatible,
-        .advice =
-            is_answer ? NULL : "correct the application's schema, or the subject that it names",
+        .advice = is_answer ? NULL
+                  : c->status == 404
+                      ? "register the schema, or correct the subject or id in the application"
+                      : "correct the application's schema, or the subject that it names",
     };
     request_errors_add_http(c->registry->node->service, &c->op->client, "", &e,
                             env_now_ms(c->registry->env));

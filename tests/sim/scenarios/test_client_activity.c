@@ -435,6 +435,7 @@ TEST(a_client_of_the_registry_is_listed_for_an_unregistered_schema_but_not_for_b
     }
     expect_in_status(
         &s, "(client id flotilla-http) was rejected with registry error 40401 on topic orders");
+    expect_in_status(&s, "remedy  register the schema");
     assert_null(strstr(s.o.output, "stock"));
     registry_client_free(c);
     story_end(&s);

@@ -198,6 +198,20 @@ TEST(a_long_poll_of_a_deleted_queue_gets_no_message_of_its_successor)
     served_cluster_free(&cluster);
 }
 
+TEST(the_sender_to_a_deleted_queue_is_listed_with_the_advice_to_create_it)
+{
+    begin(1);
+    struct sim_operator op = { cluster.f, .admin = cluster.admin };
+    for (int i = 0; i < 4; i++) {
+        assert_int_equal(finish(start(1, "SendMessage", "{" JOBS ",'MessageBody':'a'}")), 400);
+        flotilla_run(cluster.f, 5000);
+    }
+    assert_int_equal(operator_runs(&op, "cluster status"), 0);
+    assert_non_null(strstr(op.output, "QueueDoesNotExist on queue jobs: "));
+    assert_non_null(strstr(op.output, "remedy  create the queue, or correct its name"));
+    served_cluster_free(&cluster);
+}
+
 TEST(messages_expire_only_with_a_retention_period_whatever_the_clusters_default)
 {
     begin(1);
