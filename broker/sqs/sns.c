@@ -159,6 +159,15 @@ static bool fail_action(struct sqs_request *r, struct slice action)
                     "The action %.*s is not valid for this endpoint.", SQS_QUOTE(action));
 }
 
+/* As at Amazon, a client cannot name a topic in another region than the one it signs for. A subscription's
+ * ARN is exempt, because it keeps the region of the client that subscribed first. */
+static bool is_in_other_region(struct sqs_request *r, struct slice arn)
+{
+    struct slice region = sqs_request_signed_region(r), elements[ARN_ELEMENTS];
+    return !slice_is_null(region) && split_arn(arn, elements) == ARN_ELEMENTS &&
+           !slice_equal(elements[3], region);
+}
+
 /* Publish also takes the topic as its TargetArn. */
 static bool parse_topic(struct sqs_request *r, const struct operation *operation)
 {
@@ -172,7 +181,8 @@ static bool parse_topic(struct sqs_request *r, const struct operation *operation
     if (!sns_parse_arn(r, parameter, &name)) return false;
     if (slice_has_prefix(name, "endpoint/"))
         return sns_fail_unsupported(&r->error, "mobile push notifications", parameter);
-    return sns_set_topic(r, name) || sns_fail(&r->error, "%s", parameter);
+    return (!is_in_other_region(r, sns_parameter(r->in, parameter)) && sns_set_topic(r, name)) ||
+           sns_fail(&r->error, "%s", parameter);
 }
 
 bool sns_dispatch(struct sqs_request *r)

@@ -28,7 +28,7 @@ const char *sqs_request_url_prefix(struct sqs_request *r)
                         (const char *)host.at);
 }
 
-const char *sqs_request_arn_prefix_of(struct sqs_request *r, const char *service)
+struct slice sqs_request_signed_region(struct sqs_request *r)
 {
     const char *signature = exchange_header(r->exchange, "Authorization");
     const char *scope_end = r->service == SERVICE_SNS ? "/sns/aws4_request" : "/sqs/aws4_request";
@@ -36,7 +36,13 @@ const char *sqs_request_arn_prefix_of(struct sqs_request *r, const char *service
     struct slice region = SLICE_NULL;
     if (end != NULL)
         region = sqs_text_last_part(slice_of(signature, (size_t)(end - signature)), '/');
-    if (!sqs_text_is_name(region)) region = slice_of_text(SQS_DEFAULT_REGION);
+    return sqs_text_is_name(region) ? region : SLICE_NULL;
+}
+
+const char *sqs_request_arn_prefix_of(struct sqs_request *r, const char *service)
+{
+    struct slice region = sqs_request_signed_region(r);
+    if (slice_is_null(region)) region = slice_of_text(SQS_DEFAULT_REGION);
     return arena_printf(&r->arena, "arn:aws:%s:%.*s:" SQS_ACCOUNT ":", service, SQS_QUOTE(region));
 }
 

@@ -71,6 +71,8 @@ bool sqs_untag_queue(struct sqs_request *r);
 /* ---- off the event loop ---- */
 
 void sqs_request_set_name(struct sqs_request *r, struct slice name);
+/* Null if the request's Authorization header names none. */
+struct slice sqs_request_signed_region(struct sqs_request *r);
 /* A queue's URL and ARN without its name. They repeat the client's own address and region. The last
  * function makes the ARN of the service "sqs" or "sns". */
 const char *sqs_request_url_prefix(struct sqs_request *r);

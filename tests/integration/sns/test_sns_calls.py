@@ -229,6 +229,7 @@ def test_listings_come_in_pages(sns, sqs):
 def test_a_refused_request_has_amazons_error_and_stores_nothing(cluster, sns, sqs, name):
     topic, absent = {"TopicArn": topic_arn(name)}, {"TopicArn": topic_arn("absent")}
     link = topic | {"Protocol": "sqs", "Endpoint": queue_arn(name)}
+    abroad = {"TopicArn": f"arn:aws:sns:eu-west-1:000000000000:{name}"}
     entry = {"Id": "a", "Message": "x" * (128 << 10)}
     sqs.create_queue(QueueName="strict.fifo", Attributes=FIFO_QUEUE)
     sqs.create_queue(QueueName="witness")
@@ -237,6 +238,9 @@ def test_a_refused_request_has_amazons_error_and_stores_nothing(cluster, sns, sq
         ("NotFound", "Topic does not exist", sns.publish, absent | {"Message": "a"}),
         ("ResourceNotFound", "", sns.list_tags_for_resource, {"ResourceArn": topic_arn("absent")}),
         ("InvalidParameter", "6 elements, not 1", sns.publish, {"TopicArn": name, "Message": "a"}),
+        ("InvalidParameter", "TopicArn", sns.publish, abroad | {"Message": "a"}),
+        ("InvalidParameter", "TopicArn", sns.subscribe, link | abroad),
+        ("InvalidParameter", "TopicArn", sns.delete_topic, abroad),
         ("InvalidParameter", "too long", sns.publish, topic | {"Message": "x" * ((256 << 10) + 1)}),
         ("InvalidParameter", "control characters", sns.publish, topic | {"Message": "\x01" * (256 << 10)}),
         ("InvalidParameter", "Subject", sns.publish, topic | {"Message": "a", "Subject": "two\nlines"}),

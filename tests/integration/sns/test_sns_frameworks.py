@@ -4,7 +4,7 @@ import json
 
 import pytest
 from servers.sns_clients import RAW, policy_for, string_attributes
-from servers.sqs_clients import attributes, error_of, receive
+from servers.sqs_clients import REGION, attributes, error_of, receive
 from servers.sqs_cluster import SqsCluster
 
 
@@ -64,7 +64,7 @@ def start_nservicebus(sns, sqs, kind):
 
 def start_watermill(sns, sqs, kind):
     """It builds the topic's ARN from its own region and account, and writes the whole policy at every start."""
-    topic = "arn:aws:sns:eu-west-1:123456789012:events"
+    topic = f"arn:aws:sns:{REGION}:123456789012:events"
     sns.create_topic(Name="events")
     url = sqs.create_queue(QueueName="events")["QueueUrl"]
     queue = sqs.get_queue_attributes(QueueUrl=url, AttributeNames=["QueueArn"])["Attributes"]["QueueArn"]

@@ -215,6 +215,34 @@ TEST(a_broker_that_lacks_a_new_topic_does_not_report_its_deletion)
     end_sns();
 }
 
+static int publish_signed_for(const char *region, int number)
+{
+    const char *header =
+        arena_printf(&sns_arena,
+                     "Authorization: AWS4-HMAC-SHA256 Credential=k/20270101/%s/sns/aws4_request",
+                     region);
+    struct sim_http *h =
+        sim_http_start(sns_cluster.f,
+                       &(struct sim_http_request){ .broker = 1,
+                                                   .sqs_operation = "",
+                                                   .headers = header,
+                                                   .body = slice_of_text(publication(number)) });
+    int status = sim_http_wait(h);
+    sim_http_free(h);
+    return status;
+}
+
+TEST(a_publication_that_is_signed_for_another_region_is_refused)
+{
+    begin_sns(1);
+    retry_form(0, SUBSCRIBE_RAW "all.fifo");
+    flotilla_settle(sns_cluster.f, 60000);
+    assert_int_equal(publish_signed_for("other", 0), 400);
+    assert_int_equal(publish_signed_for("r", 1), 200);
+    assert_int_equal(take_next("all.fifo"), 1);
+    end_sns();
+}
+
 /* The queue's leader dies before the publication, so the message still waits when the call arrives. */
 static void publish_and_call(int number, const char *form)
 {
