@@ -15,6 +15,7 @@
 #include "broker/agent/superseded.h"
 #include "broker/agent/topic_schemas.h"
 #include "broker/broker_metrics.h"
+#include "broker/coordinator/tombstone_readers.h"
 #include "broker/findings.h"
 #include "broker/gateway/gateway.h"
 #include "broker/group/coordinator.h"
@@ -390,6 +391,8 @@ static enum status open_agent(struct broker *b, struct err *err)
         .catalog = b->catalog,
         .self = b->config->node_id,
     });
+    b->tombstone_readers =
+        tombstone_readers_new(b->env, b->cluster, b->leader_channel, b->compactor);
     b->coordinator = coordinator_new(&(struct coordinator_opts){
         .env = b->env,
         .channel = b->leader_channel,
@@ -722,6 +725,7 @@ void broker_free(struct broker *b)
     group_mirrors_free(b->group_mirrors);
     offsets_loader_free(b->offsets_loader);
     coordinator_free(b->coordinator);
+    tombstone_readers_free(b->tombstone_readers);
     compactor_free(b->compactor);
     catalog_free(b->catalog);
     transaction_coordinator_free(b->transactions);

@@ -23,6 +23,7 @@ struct share_service;
 struct tiering_service;
 struct transaction_coordinator;
 struct tiering_heartbeat;
+struct tombstone_readers;
 struct topic_schemas;
 struct topic_traffic;
 
@@ -37,6 +38,7 @@ struct broker {
     struct cluster *cluster;
     struct catalog *catalog;
     struct compactor *compactor;
+    struct tombstone_readers *tombstone_readers;
     /* Of the controllers. Answers come in order, so what may wait has connections of its own: long
      * polls, and what clients ask for (a CreateTopics waits for what our own reports will say). */
     struct client *client, *poll_client, *forward_client;

@@ -1,4 +1,4 @@
-/* LEADER_CALL_LOWEST_COMMIT, with which the leader of a queue's partition asks a coordinator how far
+/* LEADER_CALL_LOWEST_COMMIT, with which queue retention or compaction asks a coordinator how far
  * its consumer groups have read. The call changes nothing.
  *
  * Used only on the event loop. */

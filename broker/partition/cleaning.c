@@ -99,6 +99,8 @@ static struct cleaning plan_compaction(const struct cleaning_log *log,
     bool late = is_late(log, &later, config, now_ms);
     plan.dirty_ratio = ratio_of(&now);
     plan.is_late = late;
+    for (size_t i = 0; i < log->n && log->segments[i].is_compacted; i++)
+        plan.has_tombstones |= log->segments[i].delete_horizon_ms != INT64_MAX;
     if (is_due(&now, late, config)) {
         plan.below_index = log->segments[may - 1].last_index + 1;
         return plan;

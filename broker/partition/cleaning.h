@@ -24,6 +24,7 @@ struct cleaning {
     uint64_t below_index;  /* segments wholly below it are to be compacted; 0: nothing is due */
     double dirty_ratio;    /* of what could be compacted: how much of it is new */
     bool is_late;          /* a deadline has passed */
+    bool has_tombstones;   /* a compacted segment has a delete horizon */
     uint64_t purge_offset; /* not 0: the run is a purge, as in struct rlog_compaction */
     const struct offset_set *discarded; /* likewise; valid until the next entry is applied */
     /* Segments below this index are due but still needed by Raft; 0: none are. */

@@ -1,8 +1,10 @@
 /* 1 on_look      files that are old enough end, so       nothing is due: looks again later
  *                that they can be compacted; who needs
  *                it most is chosen
- * 2 begin        its replica does it                     -
- * 3 on_compacted one line says what became of it         it failed: this partition rests, others do not */
+ * 2 ask          how far the consumer groups have read,  unknown: all tombstones stay
+ *                if it has tombstones to keep for them
+ * 3 begin        its replica does it                     -
+ * 4 on_compacted one line says what became of it         it failed: this partition rests, others do not */
 #include "broker/partition/compactor.h"
 
 #include <inttypes.h>
@@ -20,14 +22,23 @@ enum {
     REST_FAILED_MAX_MS = 10 * 60 * 1000, /* the pause doubles up to it */
     /* Only this run can free the disk of a queue, so it may use most of the space that others leave. */
     QUEUE_RESERVE_DIVISOR = 8,
+    HOLD_RECHECK_MS = 24 * 3600 * 1000,
 };
+
+/* A group that runs but never commits again must not keep deleted keys for ever. */
+#define HOLD_MAX_MS (INT64_C(30) * 24 * 3600 * 1000)
+
+enum compactor_state { COMPACTOR_IDLE, COMPACTOR_ASKING, COMPACTOR_RUNNING };
 
 struct compactor {
     struct env *env;
     struct catalog *catalog;
     uint64_t look_ms;
     struct env_timer look;
-    bool is_stopped, is_running;
+    enum compactor_state state;
+    bool is_stopped;
+    compactor_commit_finder *find_commit;
+    void *finder;
     struct replica_compaction run;
     struct aborted_lookup aborted;
     struct offset_set discarded;     /* the run's copy */
@@ -61,9 +72,15 @@ struct compactor *compactor_new(struct env *env, struct catalog *catalog, uint64
     return c;
 }
 
+void compactor_set_commit_finder(struct compactor *c, compactor_commit_finder *find, void *owner)
+{
+    c->find_commit = find;
+    c->finder = owner;
+}
+
 void compactor_wake(struct compactor *c)
 {
-    if (!c->is_running) look_again(c, 0);
+    if (c->state == COMPACTOR_IDLE) look_again(c, 0);
 }
 
 void compactor_stop(struct compactor *c)
@@ -71,7 +88,7 @@ void compactor_stop(struct compactor *c)
     c->is_stopped = true;
     catalog_shard(c->catalog)->compactor = NULL;
     env_timer_stop(c->env, &c->look);
-    if (c->is_running) replica_compact_stop(&c->run);
+    if (c->state == COMPACTOR_RUNNING) replica_compact_stop(&c->run);
 }
 
 void compactor_free(struct compactor *c)
@@ -129,7 +146,7 @@ static void look_at(void *arg, struct partition *p)
     best->plan = plan;
 }
 
-/* ---- 2 ---- */
+/* ---- 2 and 3 ---- */
 
 static void on_aborted_found(struct aborted_lookup *lookup, enum status result)
 {
@@ -160,17 +177,24 @@ static int64_t tombstone_retention_ms(const struct topic_config *config, struct 
                : ms;
 }
 
-static void begin(struct compactor *c, const struct choice *chosen)
+/* A delete.retention.ms below the default is a decision to erase keys soon. A higher one is not, and
+ * must not protect the groups less than the default does. */
+static bool holds_tombstones(const struct choice *chosen)
+{
+    const struct topic_config *config = &partition_spec(chosen->partition)->config;
+    return config->role.kind != TOPIC_INTERNAL &&
+           config->delete_retention_ms >= topic_config_default().delete_retention_ms;
+}
+
+static void begin(struct compactor *c, const struct choice *chosen, uint64_t lowest_commit)
 {
     const struct partition_spec *spec = partition_spec(chosen->partition);
     struct partition_facts facts;
     partition_facts(chosen->partition, &facts);
     struct agreed_time time = partition_time(chosen->partition, chosen->wall_ms);
     snprintf(c->name, sizeof c->name, "%s-%" PRId32, spec->topic, spec->id.partition);
-    c->raft_group = spec->id.raft_group;
-    c->replica_id = spec->id.replica_id;
     c->begun_ms = env_now_ms(c->env);
-    c->is_running = true;
+    c->state = COMPACTOR_RUNNING;
     c->run = (struct replica_compaction){
         .log = { .below_index = chosen->plan.below_index,
                  .now_ms = time.earliest_ms,
@@ -182,12 +206,42 @@ static void begin(struct compactor *c, const struct choice *chosen)
                  .leaves_bytes = catalog_disk_to_leave(c->catalog) },
         .cb = on_compacted,
     };
+    if (holds_tombstones(chosen))
+        c->run.log.hold = (struct tombstone_hold){ lowest_commit, HOLD_MAX_MS, HOLD_RECHECK_MS };
     if (chosen->plan.discarded != NULL) {
         offset_set_add_all(&c->discarded, chosen->plan.discarded);
         c->run.log.discarded = &c->discarded;
         c->run.log.leaves_bytes /= QUEUE_RESERVE_DIVISOR;
     }
     replica_compact_start(partition_replica(chosen->partition), &c->run);
+}
+
+/* The replica may have changed or closed meanwhile, so the run is planned again. */
+void compactor_take_lowest_commit(struct compactor *c, uint64_t offset)
+{
+    ASSERT(c->state == COMPACTOR_ASKING);
+    c->state = COMPACTOR_IDLE;
+    if (c->is_stopped) return;
+    struct partition *p = catalog_replica(c->catalog, c->raft_group, c->replica_id);
+    struct choice again = { .wall_ms = env_wall_ms(c->env), .failure = &c->failure };
+    if (p != NULL) look_at(&again, p);
+    if (again.partition != NULL)
+        begin(c, &again, offset);
+    else
+        look_again(c, 0);
+}
+
+static void ask_and_begin(struct compactor *c, const struct choice *chosen)
+{
+    const struct partition_spec *spec = partition_spec(chosen->partition);
+    c->raft_group = spec->id.raft_group;
+    c->replica_id = spec->id.replica_id;
+    if (chosen->plan.has_tombstones && holds_tombstones(chosen) && c->find_commit != NULL) {
+        c->state = COMPACTOR_ASKING;
+        c->find_commit(c->finder, spec);
+    } else {
+        begin(c, chosen, 0);
+    }
 }
 
 static void on_look(struct env_timer *t)
@@ -197,12 +251,12 @@ static void on_look(struct env_timer *t)
     c->failure.result = STATUS_OK;
     catalog_each(c->catalog, look_at, &best);
     if (best.partition != NULL)
-        begin(c, &best);
+        ask_and_begin(c, &best);
     else
         look_again(c, best.is_any_waiting && c->look_ms > LOOK_SOON_MS ? LOOK_SOON_MS : c->look_ms);
 }
 
-/* ---- 3 ---- */
+/* ---- 4 ---- */
 
 static void trace_run(const struct compactor *c, enum status result)
 {
@@ -234,7 +288,7 @@ static void on_compacted(struct replica_compaction *run, enum status result)
 {
     struct compactor *c = CONTAINER_OF(run, struct compactor, run);
     struct partition *p = catalog_replica(c->catalog, c->raft_group, c->replica_id);
-    c->is_running = false;
+    c->state = COMPACTOR_IDLE;
     trace_run(c, result);
     count(&c->facts, &run->log, result);
     uint64_t rest_ms = REST_CANCELED_MS + (p != NULL ? partition_note_cleaning(p, result) : 0);

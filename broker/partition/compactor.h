@@ -19,6 +19,12 @@ struct compactor_facts { /* since the start */
 };
 
 struct compactor *compactor_new(struct env *env, struct catalog *catalog, uint64_t look_ms);
+/* Finds the lowest offset that a consumer group has committed in the partition, and calls
+ * compactor_take_lowest_commit once, possibly from inside. Without a finder, that offset is unknown. */
+typedef void compactor_commit_finder(void *owner, const struct partition_spec *spec);
+void compactor_set_commit_finder(struct compactor *c, compactor_commit_finder *find, void *owner);
+/* 0: it is unknown. UINT64_MAX: no group reads the partition. */
+void compactor_take_lowest_commit(struct compactor *c, uint64_t offset);
 /* Some partition has work, so it looks now instead of after look_ms. */
 void compactor_wake(struct compactor *c);
 void compactor_stop(struct compactor *c);

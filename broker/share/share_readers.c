@@ -1,6 +1,6 @@
 #include "broker/share/share_readers.h"
 
-#include "common/config/internal_topic.h"
+#include "broker/coordinator/lowest_commit_call.h"
 #include "proto/gen/share_calls.h"
 
 enum { CALL_TIMEOUT_MS = 10000, PEERS_MS = 60000 };
@@ -55,22 +55,11 @@ static void on_reply(struct leader_call *call, enum kafka_error error, struct sl
 /* Returns false if __consumer_offsets has no such partition. */
 static bool ask(struct share_readers *r, int32_t offsets_partition)
 {
-    const struct cluster_topic *offsets =
-        cluster_topic_by_name(r->service->opts.cluster, slice_of_text(CONSUMER_OFFSETS_TOPIC));
-    if (offsets == NULL || (size_t)offsets_partition >= offsets->partitions_n) return false;
-    const struct partition_spec *spec = partition_spec(r->partition);
-    struct lowest_commit_call body = { slice_of_text(spec->topic), spec->id.topic_id,
-                                       spec->id.partition };
-    struct writer w;
-    writer_init(&w, NULL);
-    lowest_commit_call_encode(&w, 0, &body);
-    r->call = (struct leader_call){ .kind = LEADER_CALL_LOWEST_COMMIT,
-                                    .topic_id = offsets->topic_id,
-                                    .partition = offsets_partition,
+    r->call = (struct leader_call){ .partition = offsets_partition,
                                     .timeout_ms = CALL_TIMEOUT_MS,
                                     .cb = on_reply };
-    leader_call_start(r->service->opts.channel, &r->call, writer_finish_buf(&w));
-    return true;
+    return lowest_commit_call_start(r->service->opts.channel, r->service->opts.cluster,
+                                    partition_spec(r->partition), &r->call);
 }
 
 static void on_reply(struct leader_call *call, enum kafka_error error, struct slice body)

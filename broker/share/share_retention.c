@@ -28,6 +28,7 @@
 #include <stdlib.h>
 
 #include "broker/coordinator/coordinator_shard.h"
+#include "broker/coordinator/lowest_commit_call.h"
 #include "broker/metadata/cluster_restore.h"
 #include "broker/partition/partition_gap.h"
 #include "broker/share/feed.h"
@@ -165,23 +166,12 @@ static void ask_for_commits(struct share_partition *sp, int32_t offsets_partitio
         delete_below(sp, r->expired_offset);
         return;
     }
-    if (offsets == NULL || (size_t)offsets_partition >= offsets->partitions_n) {
-        delete_below(sp, r->deletable_offset);
-        return;
-    }
-    const struct partition_spec *spec = partition_spec(sp->partition);
-    struct lowest_commit_call body = { slice_of_text(spec->topic), spec->id.topic_id,
-                                       spec->id.partition };
-    struct writer w;
-    writer_init(&w, NULL);
-    lowest_commit_call_encode(&w, 0, &body);
-    r->is_calling = true;
-    r->call = (struct leader_call){ .kind = LEADER_CALL_LOWEST_COMMIT,
-                                    .topic_id = offsets->topic_id,
-                                    .partition = offsets_partition,
+    r->call = (struct leader_call){ .partition = offsets_partition,
                                     .timeout_ms = CALL_TIMEOUT_MS,
                                     .cb = on_lowest_commit };
-    leader_call_start(sp->service->opts.channel, &r->call, writer_finish_buf(&w));
+    r->is_calling = lowest_commit_call_start(sp->service->opts.channel, sp->service->opts.cluster,
+                                             partition_spec(sp->partition), &r->call);
+    if (!r->is_calling) delete_below(sp, r->deletable_offset);
 }
 
 static void delete_if_read(struct share_partition *sp)

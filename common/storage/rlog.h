@@ -370,6 +370,12 @@ enum status rlog_last_configuration(struct env *env, const char *folder, struct 
 struct rlog_compaction {
     uint64_t below_index; /* segments wholly below it are taken; the last one never is */
     int64_t now_ms, delete_retention_ms;
+    /* Expired tombstones from this offset on stay for up to max_ms longer. A segment that keeps one
+     * is due again after recheck_ms. All zeros: none is held. */
+    struct tombstone_hold {
+        uint64_t offset;
+        int64_t max_ms, recheck_ms;
+    } hold;
     /* Not 0: the run is a purge. It erases the records below this offset, which must not exceed the
      * log start offset, and keeps all others whatever their keys. */
     uint64_t purge_offset;

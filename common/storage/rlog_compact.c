@@ -49,6 +49,7 @@ struct compaction_run {
     bool stays;
     bool begins_anew;
     bool spares_last_record; /* the group ends with a record that may go once another follows */
+    bool holds_tombstones;   /* the group keeps some that have expired */
     uint64_t whole_to;       /* offset */
     uint64_t clean_offset;   /* at the start */
     struct rlog_checkpoint_op checkpoint;
@@ -277,7 +278,7 @@ static void begin_group(struct compaction_run *run)
     run->stays = i == run->group + 1 && may_stay(run, run->inputs[run->group]);
     run->begins_anew = false;
     run->sieve.log_end_offset = run->place_end == run->op->last_stable_offset ? run->place_end : 0;
-    run->spares_last_record = false;
+    run->spares_last_record = run->holds_tombstones = false;
     run->whole_to = 0;
     run->records_before = run->records_after = run->closed_batches = 0;
     read_input(run, run->group);
@@ -296,7 +297,9 @@ static void begin_to_sift(struct compaction_run *run)
                                  .purge_offset = run->op->purge_offset,
                                  .discarded = run->op->discarded,
                                  .now_ms = run->op->now_ms,
-                                 .delete_retention_ms = run->op->delete_retention_ms };
+                                 .delete_retention_ms = run->op->delete_retention_ms,
+                                 .hold_offset = run->op->hold.offset,
+                                 .hold_ms = run->op->hold.max_ms };
     run->stage = SIFT;
     if (run->inputs_n > run->group) begin_group(run);
 }
@@ -477,6 +480,7 @@ static enum status sift_one(struct compaction_run *run, const struct record_batc
         return STATUS_OK;
     }
     run->spares_last_record |= sieve_spares_last_record(&run->sieve, batch);
+    run->holds_tombstones |= out.kept_n > 0 && sieve_holds(&run->sieve, batch);
     run->records_before += out.records_n;
     run->records_after += out.kept_n;
     run->closed_batches += out.is_closed_to_us;
@@ -508,6 +512,9 @@ static enum status end_file(struct compaction_run *run)
         return STATUS_OK;
     }
     ASSERT(run->writer.segment->offset_end == run->place_end);
+    int64_t recheck_at_ms = run->op->now_ms + run->op->hold.recheck_ms;
+    if (run->holds_tombstones && recheck_at_ms < run->writer.segment->delete_horizon_ms)
+        run->writer.segment->delete_horizon_ms = recheck_at_ms;
     if (run->spares_last_record && run->writer.segment->delete_horizon_ms == INT64_MAX)
         run->writer.segment->delete_horizon_ms = DELETE_HORIZON_AT_NEXT_RECORD;
     segment_ensure_timestamp(run->writer.segment, run->group_timestamp_ms);

@@ -75,10 +75,21 @@ bool aborted_set_has(const struct aborted_set *set, const struct record_batch *b
 
 /* ---- which stay ---- */
 
-static bool is_over(const struct sieve *s, const struct record_batch *batch)
+static bool is_expired(const struct sieve *s, const struct record_batch *batch)
 {
     bool has_horizon = (batch->attributes & BATCH_DELETE_HORIZON) != 0;
     return !s->has_deleted && has_horizon && s->now_ms >= batch->base_timestamp_ms;
+}
+
+bool sieve_holds(const struct sieve *s, const struct record_batch *batch)
+{
+    return is_expired(s, batch) && (uint64_t)record_batch_offset_end(batch) > s->hold_offset &&
+           s->now_ms - s->hold_ms < batch->base_timestamp_ms;
+}
+
+static bool is_over(const struct sieve *s, const struct record_batch *batch)
+{
+    return is_expired(s, batch) && !sieve_holds(s, batch);
 }
 
 /* Kafka never compacts its active segment, so applications restore a table by reading until they

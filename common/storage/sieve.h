@@ -6,7 +6,7 @@
  *         say that it was replaced. A marker that ends a file stays whole, because sarama
  *         fails on an empty control batch
  * time    as in Kafka (KIP-534): the first compaction that keeps a tombstone writes into its batch
- *         until when readers shall still see it
+ *         until when readers shall still see it. A hold extends that time for the batches it covers
  * order   a sieve sees all batches from the log's first on: a tombstone behind one that stays though some of
  *         its records should go, or may have to, stays with it */
 #ifndef FLOTILLA_STORAGE_SIEVE_H
@@ -33,6 +33,9 @@ struct sieve {
     const struct offset_set *discarded; /* not NULL: there is no map either */
     int64_t now_ms;
     int64_t delete_retention_ms;
+    /* The tombstones of batches that reach this offset stay for hold_ms after their horizon. */
+    uint64_t hold_offset;
+    int64_t hold_ms;
     bool has_deleted; /* a batch so far may have what a tombstone deletes */
     /* The last record before this offset stays, even if it is an expired tombstone. 0: none does. */
     uint64_t log_end_offset;
@@ -55,6 +58,9 @@ struct sieved {
  * is left so much worse than its producer did that no batch can hold it. OK; NO_MEMORY. */
 enum status sieve_batch(struct sieve *s, const struct record_batch *batch, bool keep_place,
                         struct sieved *out);
+
+/* Whether the batch's delete horizon has passed, but the hold keeps its tombstones. */
+bool sieve_holds(const struct sieve *s, const struct record_batch *batch);
 
 /* Whether the batch has expired tombstones and ends the log, so that its last record is spared. */
 bool sieve_spares_last_record(const struct sieve *s, const struct record_batch *batch);

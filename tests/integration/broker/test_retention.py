@@ -1,4 +1,7 @@
-"""A record stays for its retention after it has arrived, whatever its timestamp and one broker's clock say."""
+"""A record stays for its retention after it has arrived, whatever its timestamp and one broker's clock say.
+
+A tombstone stays until the consumer groups have read it.
+"""
 
 import json
 import os
@@ -6,9 +9,10 @@ import struct
 import time
 
 from cluster import build_bin, eventually
+from confluent_kafka import Consumer, Producer
 
 DAY_MS = 24 * 3600 * 1000
-SETTINGS = ["broker:log.retention.check.interval.ms=200"]
+SETTINGS = ["broker:log.retention.check.interval.ms=200", "broker:log.cleaner.backoff.ms=200"]
 VALUES = [f"event-{n}" for n in range(100)]
 
 
@@ -83,3 +87,45 @@ def test_records_expire_only_by_the_clocks_of_a_majority(start_cluster):
     assert read(cluster) == VALUES
     set_clock_ahead(next(broker for broker in cluster.brokers() if broker is not leader), 30 * DAY_MS)
     eventually("the records have expired", lambda: read(cluster) == [], 120, 0.2)
+
+
+def test_a_group_that_pauses_for_two_days_gets_the_deletions_of_a_compacted_topic(start_cluster):
+    cluster = start_with_own_clocks(start_cluster, 1)
+    cluster.flotilla("topic", "create", "users", "--partitions", 1, "--config", "cleanup.policy=compact",
+                     "--config", "max.compaction.lag.ms=500", "--wait")
+    cache = {}
+
+    def produce(*records):
+        producer = Producer({"bootstrap.servers": cluster.bootstrap, "enable.idempotence": True})
+        for key, value in records:
+            producer.produce("users", value, key)
+        assert producer.flush(120) == 0
+
+    def fill_cache_until(key):
+        consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "cache",
+                             "auto.offset.reset": "earliest", "enable.auto.commit": False})
+        consumer.subscribe(["users"])
+
+        def has_key():
+            cache.update({m.key(): m.value() for m in consumer.consume(100, 0.5) if m.error() is None})
+            return key in cache
+
+        try:
+            eventually(f"the group has read {key}", has_key, 120)
+            consumer.commit(asynchronous=False)
+        finally:
+            consumer.close()
+
+    def keys():
+        return [json.loads(line)["key"] for line in cluster.flotilla("consume", "users", "-o", "json").splitlines()]
+
+    produce(("bob", None), ("ann", "1"))
+    fill_cache_until(b"ann")
+    produce(("ann", None), ("eve", "1"))
+    eventually("the deleted value is erased", lambda: keys() == ["bob", "ann", "eve"], 120, 0.2)
+    set_clock_ahead(cluster.brokers()[0], 2 * DAY_MS)
+    eventually("the tombstone that the group has read is gone", lambda: "bob" not in keys(), 120, 0.2)
+    fill_cache_until(b"eve")
+    assert cache[b"ann"] is None
+    set_clock_ahead(cluster.brokers()[0], 4 * DAY_MS)
+    eventually("the other tombstone is gone", lambda: keys() == ["eve"], 120, 0.2)

@@ -1,5 +1,10 @@
 /* Records leave the disk of every replica soon after their deadline, however quiet the topic is.
- * Each test writes a marked value, waits in virtual time, and searches all files for it. */
+ * Each test writes a marked value, waits in virtual time, and searches all files for it.
+ *
+ * The deadline of a tombstone depends on its readers:
+ *
+ * TH1  No replica removes a tombstone that a consumer group has not read, within the limits of
+ *      docs/guarantees.md. The value that it deletes is erased all the same. */
 #include <stdlib.h>
 
 #include "broker/broker.h"
@@ -10,6 +15,7 @@
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_kafka_private.h"
 #include "tests/sim/cluster/flotilla_story.h"
+#include "tests/sim/cluster/sim_operator.h"
 
 enum { BROKERS = 3, SOON_MS = 12000, JOURNAL_MS = 25000, CONFIGS_MAX = 6 };
 
@@ -70,11 +76,13 @@ static void create_topic(struct world *w, const char *const *settings)
 
 static struct world world_new(const char *const *settings)
 {
-    struct flotilla_opts opts = { .controllers = 1,
-                                  .brokers = BROKERS,
-                                  .controller_sets = { "auto.leader.rebalance.enable=false" },
-                                  .broker_sets = { "log.retention.check.interval.ms=500ms",
-                                                   "log.cleaner.backoff.ms=1s" } };
+    struct flotilla_opts opts = {
+        .controllers = 1,
+        .brokers = BROKERS,
+        .controller_sets = { "auto.leader.rebalance.enable=false" },
+        .broker_sets = { "log.retention.check.interval.ms=500ms", "log.cleaner.backoff.ms=1s",
+                         "offsets.topic.num.partitions=3", "offsets.topic.replication.factor=1" }
+    };
     struct world w = { .f = flotilla_new(1, &opts) };
     flotilla_start_all(w.f);
     flotilla_settle(w.f, 20000);
@@ -94,7 +102,7 @@ static void restart_brokers(struct world *w)
 
 static void take_partition(void *arg, struct partition *p)
 {
-    *(struct partition **)arg = p;
+    if (strcmp(partition_spec(p)->topic, TOPIC) == 0) *(struct partition **)arg = p;
 }
 
 static struct partition *partition_at(struct world *w, int broker)
@@ -426,5 +434,136 @@ TEST(an_expired_tombstone_stays_until_another_record_follows_it)
 
     put(&w, "k", "v"); /* too little for min.cleanable.dirty.ratio */
     assert_true(vanishes_within(&w, SECRET, SOON_MS));
+    world_free(&w);
+}
+
+/* ---- tombstones that a consumer group has not read ---- */
+
+#define READ_KEY "key-whose-deletion-was-read"
+#define UNREAD_KEY "key-whose-deletion-is-unread"
+
+enum { UNREAD_OFFSET = 2, END_OFFSET = 4, DAY_MS = 24 * 3600 * 1000 };
+
+static void commit(struct world *w, const char *group, int offset)
+{
+    struct sim_operator op = { .f = w->f, .admin = sysadmin_new(w->f, "operator") };
+    if (operator_runs(&op, "group reset %s " TOPIC " --partition 0 --to %d --yes", group, offset))
+        fail_msg("%s", op.error);
+    sysadmin_free(op.admin);
+}
+
+/* The group "cache" has read a value, but not its tombstone. NULL leaves delete.retention.ms unset. */
+static struct world world_with_paused_group(const char *delete_retention_ms)
+{
+    struct world w =
+        WORLD("cleanup.policy", "compact", "max.compaction.lag.ms", "1000",
+              delete_retention_ms != NULL ? "delete.retention.ms" : NULL, delete_retention_ms);
+    put(&w, READ_KEY, NULL);
+    put(&w, UNREAD_KEY, SECRET);
+    commit(&w, "cache", UNREAD_OFFSET);
+    put(&w, UNREAD_KEY, NULL);
+    put(&w, "later", "value");
+    commit(&w, "audit", END_OFFSET);
+    assert_true(vanishes_within(&w, SECRET, SOON_MS));
+    return w;
+}
+
+static uint64_t runs_at(struct world *w, int broker)
+{
+    if (!flotilla_is_alive(w->f, BROKER(broker))) return 0;
+    return compactor_facts(flotilla_broker(w->f, broker)->compactor).runs;
+}
+
+/* Each running replica compacts exactly once, so a held tombstone does not keep it busy. */
+static void pass_days(struct world *w, int days)
+{
+    uint64_t before[BROKERS + 1];
+    for (int i = 1; i <= BROKERS; i++) before[i] = runs_at(w, i);
+    sim_wall_jump(flotilla_sim(w->f), (int64_t)days * DAY_MS + 60000);
+    flotilla_run(w->f, 70000); /* longer than the pause after a failed call */
+    for (int i = 1; i <= BROKERS; i++)
+        assert_int_equal(runs_at(w, i) - before[i], flotilla_is_alive(w->f, BROKER(i)));
+}
+
+static void check_unread_tombstone(struct world *w, int replicas)
+{
+    int n = count_brokers(w, (struct search){ .text = UNREAD_KEY, .skips_journal = true });
+    if (n != replicas) fail_msg("TH1: %d of %d replicas have the unread tombstone", n, replicas);
+}
+
+TEST(an_expired_tombstone_stays_until_the_slowest_group_has_read_it)
+{
+    struct world w = world_with_paused_group(NULL);
+    pass_days(&w, 1);
+    check_unread_tombstone(&w, BROKERS);
+    assert_int_equal(copies_of(&w, READ_KEY), 0);
+
+    restart_brokers(&w);
+    pass_days(&w, 1);
+    check_unread_tombstone(&w, BROKERS);
+
+    put(&w, "later", SECRET); /* a run for another reason keeps it too */
+    put(&w, "later", "value");
+    assert_true(vanishes_within(&w, SECRET, SOON_MS));
+    check_unread_tombstone(&w, BROKERS);
+
+    commit(&w, "cache", UNREAD_OFFSET + 1);
+    pass_days(&w, 1);
+    assert_int_equal(copies_of(&w, UNREAD_KEY), 0);
+    world_free(&w);
+}
+
+/* Each broker has the only replica of one partition of __consumer_offsets. */
+TEST(an_expired_tombstone_stays_while_a_coordinator_is_down)
+{
+    struct world w = world_with_paused_group(NULL);
+    for (int i = 1; i <= BROKERS; i++) {
+        flotilla_kill(w.f, BROKER(i), SIM_POWER_LOSS);
+        leader(&w);
+        pass_days(&w, 1);
+        check_unread_tombstone(&w, BROKERS - 1);
+        flotilla_start(w.f, BROKER(i));
+        flotilla_run(w.f, SOON_MS);
+        check_unread_tombstone(&w, BROKERS);
+    }
+    world_free(&w);
+}
+
+TEST(a_dormant_group_keeps_no_tombstone)
+{
+    struct world w = world_with_paused_group(NULL);
+    pass_days(&w, 6);
+    check_unread_tombstone(&w, BROKERS);
+    pass_days(&w, 1);
+    assert_int_equal(copies_of(&w, UNREAD_KEY), 0);
+    world_free(&w);
+}
+
+TEST(a_group_that_never_advances_keeps_a_tombstone_for_30_more_days)
+{
+    struct world w = world_with_paused_group(NULL);
+    for (int i = 0; i < 6; i++) {
+        pass_days(&w, 5);
+        check_unread_tombstone(&w, BROKERS);
+        commit(&w, "cache", 1 + i % 2);
+    }
+    pass_days(&w, 1);
+    assert_int_equal(copies_of(&w, UNREAD_KEY), 0);
+    world_free(&w);
+}
+
+TEST(a_longer_delete_retention_waits_for_groups_too)
+{
+    struct world w = world_with_paused_group("172800000");
+    pass_days(&w, 2);
+    check_unread_tombstone(&w, BROKERS);
+    world_free(&w);
+}
+
+TEST(a_shorter_delete_retention_waits_for_no_group)
+{
+    struct world w = world_with_paused_group("86399999");
+    pass_days(&w, 1);
+    assert_int_equal(copies_of(&w, UNREAD_KEY), 0);
     world_free(&w);
 }
