@@ -8,6 +8,7 @@
 #include "broker/share/share_delivery.h"
 #include "broker/share/share_findings.h"
 #include "broker/share/share_keys.h"
+#include "broker/share/share_late_deletes.h"
 #include "broker/share/share_rate.h"
 #include "broker/share/share_reader.h"
 #include "broker/share/share_retention.h"
@@ -104,6 +105,7 @@ struct share_delivery {
     int64_t first_offset;
     uint64_t peers_until_ms;
     struct share_rate finished;
+    struct share_late_deletes late_deletes;
     uint64_t new_until_ms; /* see share_delivery_is_new */
     uint64_t delivered_ms; /* when this leader last gave a record to a worker, or 0 */
     /* Each waiting member is in one of these lists. The first has waited longer than the second. The

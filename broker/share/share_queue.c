@@ -142,6 +142,8 @@ enum share_queue_progress share_queue_change(struct share_delivery *d,
         if (r == NULL) continue;
         progress = SHARE_QUEUE_WRITTEN;
         if (q->action == QUEUE_ACTION_DELETE) {
+            share_late_deletes_note(&d->late_deletes, lease->delivery_count < r->failed_deliveries,
+                                    env_now_ms(share_env(d)));
             share_delivery_finish(d, r);
             share_count(d, (enum share_counter)SHARE_ACK_ACCEPT, 1);
         } else {

@@ -16,6 +16,7 @@
 #include "common/config/config.h"
 
 enum { RECENT_DELIVERY_MS = 60000 }; /* which shows that the queue has a worker */
+enum { FAILING_DELIVERIES_MIN = 3 }; /* which show that more workers would not help */
 enum { NEW_DEAD_LETTER_MS = 24 * 3600 * 1000 };
 
 /* Every replica that starts or stops causes heartbeats, so not each of them can examine all queues. */
@@ -155,6 +156,10 @@ static bool examine(struct scan *scan, const struct partition *p, struct slice g
     q->is_group_exact = group.n > 0 && slice_equal_text(group, q->group);
     q->is_queue_group = share_is_queue_group(p, group);
     q->has_new_dead_letters = false;
+    q->deletes = (struct share_delete_counts){ 0 };
+    const struct share_record *r = d != NULL ? share_window_find(&d->window, q->wait.offset) : NULL;
+    q->deliveries = r != NULL ? r->failed_deliveries : 0;
+    q->blocked = d != NULL ? share_counts_of(d).blocked : 0;
     q->limit_max_ms = highest_limit_ms(retention_for(p, group));
     return wait_is_over_limit(&q->wait);
 }
@@ -190,11 +195,27 @@ static void judge_new_dead_letters(struct scan *scan, const struct partition *p)
     ARRAY_APPEND(&scan->service->unattended.queues, q);
 }
 
+static void judge_deletes(struct scan *scan, const struct share_delivery *d)
+{
+    const struct partition *p = d->owner->partition;
+    struct share_delete_counts deletes =
+        share_late_deletes_lasting(&d->late_deletes, env_now_ms(share_env(d)));
+    if (deletes.late == 0 || share_config(d)->lag_limit_ms < 0) return;
+    struct unattended_queue q = { .deletes = deletes,
+                                  .is_queue_group = share_is_queue_group(p, d->state->group_id) };
+    wait_facts_init(&q.wait);
+    q.wait.partition = partition_spec(p)->id.partition;
+    slice_to_text(slice_of_text(partition_spec(p)->topic), q.topic, sizeof q.topic);
+    group_id_label(d->state->group_id, q.group);
+    ARRAY_APPEND(&scan->service->unattended.queues, q);
+}
+
 /* 0 for the partitions of one finding. */
 static int compare_findings(const struct unattended_queue *x, const struct unattended_queue *y)
 {
     int order = strcmp(x->topic, y->topic);
     if (order == 0) order = strcmp(x->group, y->group);
+    if (order == 0) order = (x->deletes.late > 0) - (y->deletes.late > 0);
     return order != 0 ? order : x->has_new_dead_letters - y->has_new_dead_letters;
 }
 
@@ -222,8 +243,10 @@ static uint64_t scan_partitions(struct share_service *s, const struct arrivals *
         n++;
         if (partition_check_writable(sp->partition) != STATUS_OK) continue; /* a mirror's copy */
         judge_new_dead_letters(&scan, sp->partition);
-        for (struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next)
+        for (struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next) {
             judge(&scan, sp, d->state->group_id, d);
+            judge_deletes(&scan, d);
+        }
         if (redrive_alone_finishes(sp)) {
             if (topic_config_expiry_ms(config) >= 0) judge(&scan, sp, own, NULL);
             continue;
@@ -280,13 +303,43 @@ static void add_new_dead_letters(const struct unattended_queue *q, struct proble
                        .options = { "--lag-limit", "off", q->is_queue_group ? "--sqs" : NULL } });
 }
 
+static void add_late_deletes(const struct unattended_queue *q, struct problems *ps)
+{
+    const char *topic = problems_text(ps, "%s", q->topic),
+               *group = problems_text(ps, "%s", q->group);
+    if (!problems_add(ps, FINDING_QUEUE_JOBS_REPEATED, topic,
+                      "jobs of queue %s outlast its visibility timeout and run twice: %" PRId64
+                      " of %" PRId64
+                      " recent messages were delivered again before their worker deleted them",
+                      q->is_queue_group ? topic : group, q->deletes.late, q->deletes.all))
+        return;
+    problems_set_topic(ps, topic);
+    problems_set_group(ps, group);
+    remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE,
+               "raise the timeout with flotilla queue config --visibility-timeout or in the "
+               "workers' requests, or make the workers extend it");
+}
+
+static const char *unfinished_text(const struct unattended_queue *q, struct problems *ps)
+{
+    if (q->wait.cause == WAIT_NO_WORKER || q->deliveries < FAILING_DELIVERIES_MIN)
+        return problems_text(ps, "%s", wait_cause_text(&q->wait).text);
+    return problems_text(ps, "it has been delivered at least %d times without being finished%s",
+                         q->deliveries,
+                         q->blocked > 0
+                             ? ", and blocks the later ones with its key or message group"
+                             : "");
+}
+
 static void remedy_stuck_message(const struct unattended_queue *q, const char *name,
                                  struct problems *ps)
 {
     remedy_act(
         ps, REMEDY_REPAIR, REMEDY_NO_NODE,
-        "add workers. If a message keeps failing, remove it with flotilla queue "
-        "delete-message, or set a dead-letter queue with flotilla queue config --dead-letters");
+        "%s remove it with flotilla queue "
+        "delete-message, or set a dead-letter queue with flotilla queue config --dead-letters",
+        q->deliveries < FAILING_DELIVERIES_MIN ? "add workers. If a message keeps failing,"
+                                               : "fix what makes that message fail,");
     if (!q->is_queue_group && !q->is_group_exact) return;
     remedy_run(ps, &(struct remedy_command){
                        "look for such a message", "queue peek", .operands = { name },
@@ -324,6 +377,10 @@ static void add_finding(const struct share_service *s, const struct unattended_q
         add_new_dead_letters(q, ps);
         return;
     }
+    if (q->deletes.late > 0) {
+        add_late_deletes(q, ps);
+        return;
+    }
     if (problems_omit_least_urgent(ps, FINDING_QUEUE_UNATTENDED, &q->wait)) return;
     if (q->is_group_exact && is_feed_group(slice_of_text(q->group))) {
         add_late_subscription(q, ps);
@@ -340,7 +397,7 @@ static void add_finding(const struct share_service *s, const struct unattended_q
                              ? problems_text(ps, "queue %s", topic)
                              : problems_text(ps, "share group %s in topic %s", group, topic);
     if (!problems_add(ps, FINDING_QUEUE_UNATTENDED, topic, "a message of %s has waited %s; %s",
-                      reader, wait_measure_text(&q->wait).text, wait_cause_text(&q->wait).text))
+                      reader, wait_measure_text(&q->wait).text, unfinished_text(q, ps)))
         return;
     problems_set_topic(ps, topic);
     if (group[0] != '\0') problems_set_group(ps, group);

@@ -1,6 +1,6 @@
 /* Finds the queues and share groups whose oldest waiting message has waited beyond the group's lag
  * limit. Dead letters are meant to wait, so they are listed only while they are new, and before they
- * expire. Used only on the event loop. */
+ * expire. It also lists the queues whose jobs run twice (share_late_deletes.h). Used only on the event loop. */
 #ifndef FLOTILLA_BROKER_SHARE_SHARE_UNATTENDED_H
 #define FLOTILLA_BROKER_SHARE_SHARE_UNATTENDED_H
 
@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "broker/group/core/group_id.h"
+#include "broker/share/share_late_deletes.h"
 #include "common/base/array.h"
 #include "common/base/limits.h"
 #include "common/health/wait.h"
@@ -21,7 +22,10 @@ struct unattended_queue {
     char topic[LIMIT_TOPIC_NAME + 1];
     char group[GROUP_ID_LABEL_SIZE]; /* empty: no group reads it */
     bool is_group_exact, is_queue_group;
-    bool has_new_dead_letters; /* `wait` describes those, and `group` is empty */
+    bool has_new_dead_letters;          /* `wait` describes those, and `group` is empty */
+    struct share_delete_counts deletes; /* if any are late, this finding is about those */
+    int deliveries;                     /* of the message that has waited longest, at least */
+    int64_t blocked;                    /* messages that wait behind one with their key */
     struct wait_facts wait;
     int64_t limit_max_ms;
 };

@@ -657,6 +657,14 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .meaning = "A dead-letter queue or topic holds messages from the last day.",
         .remedy = "Fix the workers, and redrive or delete the dead letters.",
     },
+    [FINDING_QUEUE_JOBS_REPEATED] = {
+        "queue_jobs_repeated", PROBLEM_SEVERITY_WARNING, "topic",
+        .alerting = TICKET_AFTER(5),
+        .is_finding = true,
+        .meaning = "For ten minutes, at least a tenth of an SQS queue's messages were delivered again before "
+                   "their worker deleted them. `--lag-limit off` silences it.",
+        .remedy = "Raise the visibility timeout, or make the workers extend it.",
+    },
     [FINDING_SUBSCRIPTION_STALLED] = {
         "subscription_stalled", PROBLEM_SEVERITY_WARNING, "topic",
         .alerting = TICKET_AFTER(5),

@@ -101,6 +101,8 @@ static const char *lasting_advice(int16_t code)
     case KAFKA_DELEGATION_TOKEN_AUTH_DISABLED: return NULL;
     case KAFKA_UNKNOWN_TOPIC_OR_PARTITION:
     case KAFKA_UNKNOWN_TOPIC_ID: return "create the topic, or correct its name in the application";
+    case KAFKA_INVALID_RECORD_STATE:
+        return "finish or renew records sooner, or raise the group's share.record.lock.duration.ms";
     default: return "read the application's log, and correct its requests";
     }
 }

@@ -97,7 +97,18 @@ static struct evidence_gap gap_of_group(struct controller *c, struct slice group
                                   .node = REMEDY_BROKER(-1) };
 }
 
-static struct evidence_gap gap_of_topic(struct controller *c, const struct evidence_subject *x)
+/* A broker counts late deletions only in its memory, and needs two periods for the finding. */
+static bool has_new_broker(const struct controller *c, const struct cluster_status_response *s)
+{
+    enum { COUNTING_MS = 15 * 60000 };
+    for (uint32_t i = 0; i < s->brokers.n; i++)
+        if (env_wall_ms(c->env) - s->brokers.at[i].registered_ms < COUNTING_MS) return true;
+    return false;
+}
+
+static struct evidence_gap gap_of_topic(struct controller *c,
+                                        const struct cluster_status_response *s,
+                                        const struct evidence_subject *x)
 {
     const struct wanted *w = reconciler_wanted(c->reconciler);
     bool exists = false;
@@ -110,6 +121,8 @@ static struct evidence_gap gap_of_topic(struct controller *c, const struct evide
     }
     if (exists && x->code == FINDING_PARTITION_HOT && !status_knows_hot_partitions(c))
         return (struct evidence_gap){ "the controller leader is new", .node = REMEDY_NO_NODE };
+    if (exists && x->code == FINDING_QUEUE_JOBS_REPEATED && has_new_broker(c, s))
+        return (struct evidence_gap){ "a broker has just started", .node = REMEDY_NO_NODE };
     return exists && x->group.n > 0 ? gap_of_group(c, x->group) : NO_GAP;
 }
 
@@ -122,7 +135,7 @@ struct evidence_gap status_evidence_gap(struct controller *c,
     /* A coordinator itself carries the findings about partitions that it cannot measure. */
     if (strcmp(kind, "group") == 0) return gap_of_group(c, subject->group);
     if (strcmp(kind, "topic") == 0 || strcmp(kind, "partition") == 0)
-        return gap_of_topic(c, subject);
+        return gap_of_topic(c, s, subject);
     /* Users choose these names, which may look like those of nodes. */
     if (strcmp(kind, "client") == 0 || strcmp(kind, "mirror") == 0) return NO_GAP;
     return gap_of_node(s, subject);

@@ -212,6 +212,62 @@ TEST(the_sender_to_a_deleted_queue_is_listed_with_the_advice_to_create_it)
     served_cluster_free(&cluster);
 }
 
+/* One job a minute. A late one is received again before its first worker deletes it. */
+static void run_jobs(int jobs, int late_every)
+{
+    for (int i = 1; i <= jobs; i++) {
+        char deletion[400];
+        succeed("SendMessage", "{" JOBS ",'MessageBody':'a'}");
+        succeed("ReceiveMessage", "{" JOBS ",'WaitTimeSeconds':5}");
+        const char *handle = strstr(response, "'ReceiptHandle':'");
+        assert_non_null(handle);
+        int handle_bytes = (int)(strchr(handle + strlen("'ReceiptHandle':'"), '\'') + 1 - handle);
+        snprintf(deletion, sizeof deletion, "{" JOBS ",%.*s}", handle_bytes, handle);
+        flotilla_run(cluster.f, 45000);
+        if (i % late_every == 0) succeed("ReceiveMessage", "{" JOBS ",'WaitTimeSeconds':5}");
+        succeed("DeleteMessage", deletion);
+        flotilla_run(cluster.f, 15000);
+    }
+}
+
+TEST(late_deletions_are_a_finding_only_while_they_are_frequent_and_last)
+{
+    begin(1);
+    struct sim_operator op = { cluster.f, .admin = cluster.admin };
+    succeed("CreateQueue", PLAIN);
+    run_jobs(5, 1);
+    run_jobs(3, 4);
+    assert_false(operator_sees(&op, FINDING_QUEUE_JOBS_REPEATED));
+    run_jobs(8, 4);
+    assert_false(operator_sees(&op, FINDING_QUEUE_JOBS_REPEATED));
+    run_jobs(11, 1);
+    assert_true(operator_sees(&op, FINDING_QUEUE_JOBS_REPEATED));
+    run_jobs(10, 100);
+    assert_false(operator_sees(&op, FINDING_QUEUE_JOBS_REPEATED));
+    served_cluster_free(&cluster);
+}
+
+TEST(a_message_that_keeps_failing_is_named_with_what_it_blocks_and_needs_no_more_workers)
+{
+    begin(1);
+    struct sim_operator op = { cluster.f, .admin = cluster.admin };
+    succeed(
+        "CreateQueue",
+        "{'QueueName':'a.fifo','Attributes':{'FifoQueue':'true','ContentBasedDeduplication':'true'}}");
+    succeed("SendMessage", "{'QueueUrl':'a.fifo','MessageBody':'1','MessageGroupId':'g'}");
+    succeed("SendMessage", "{'QueueUrl':'a.fifo','MessageBody':'2','MessageGroupId':'g'}");
+    assert_int_equal(operator_runs(&op, "queue config a.fifo --lag-limit 2m"), 0);
+    for (int i = 0; i < 5; i++) {
+        succeed("ReceiveMessage", "{'QueueUrl':'a.fifo','WaitTimeSeconds':5}");
+        flotilla_run(cluster.f, 35000);
+    }
+    assert_int_equal(operator_runs(&op, "cluster status"), 0);
+    assert_non_null(
+        strstr(op.output, "at least 5 times without being finished, and blocks the later"));
+    assert_null(strstr(op.output, "add workers"));
+    served_cluster_free(&cluster);
+}
+
 TEST(messages_expire_only_with_a_retention_period_whatever_the_clusters_default)
 {
     begin(1);

@@ -27,6 +27,7 @@ const KINDS = {
   group_falling_behind: ["Falling behind", "warn"],
   queue_unattended: ["Queue waiting", "warn"],
   queue_dead_letters: ["Dead letters", "warn", "messages have failed every attempt"],
+  queue_jobs_repeated: ["Jobs run twice", "warn", "the visibility timeout is too short"],
   subscription_stalled: ["Subscription stalled", "warn", "records cannot reach the queue"],
   subscription_unreadable: ["Not JSON", "warn", "a body filter passes over records"],
   topic_silent: ["Silent", "warn", "no producer writes"],
