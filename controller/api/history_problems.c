@@ -59,7 +59,7 @@ struct history_problems {
     bool has_swept;
     uint64_t statuses; /* counts the calls of history_problems_carry */
     struct partition_holds partitions;
-    /* Whether the running and the last sweep have a degraded partition that no maintenance explains. */
+    /* Whether the running and the last sweep have a degraded partition that is not excused. */
     bool is_degraded_otherwise, was_degraded_otherwise;
     int32_t next_partition;
 };
@@ -149,21 +149,21 @@ static bool can_alert(const struct tracked *t)
     return t->code != PROBLEM_CODES && problem_alerting_of(t->code).urgency != PROBLEM_URGENCY_NONE;
 }
 
-static bool is_open_for(const struct history_problems *all, enum problem_code code,
-                        struct slice object)
+static const struct tracked *find_open(const struct history_problems *all, enum problem_code code,
+                                       struct slice object)
 {
     char key[128];
     snprintf(key, sizeof key, "%s %s %.*s", problem_row(code)->code, problem_row(code)->object_kind,
              (int)object.n, (const char *)object.at);
     const struct tracked *t = find(all, slice_of_text(key));
-    return t != NULL && t->is_open;
+    return t != NULL && t->is_open ? t : NULL;
 }
 
 bool history_problems_is_open(const struct history_problems *all, enum problem_code code,
                               const char *object)
 {
     if (all == NULL) return false;
-    if (object != NULL) return is_open_for(all, code, slice_of_text(object));
+    if (object != NULL) return find_open(all, code, slice_of_text(object)) != NULL;
     for (const struct tracked *t = all->tracked; t != NULL; t = t->hh.next)
         if (t->is_open && t->code == code) return true;
     return false;
@@ -178,7 +178,7 @@ static bool counts_episodes(const struct history_problems *all, const struct tra
         slice_equal_text(object, "cluster"))
         return false;
     if (t->code != PROBLEM_BROKER_OFFLINE && t->code != PROBLEM_CONTROLLER_OFFLINE) return true;
-    return !is_open_for(all, PROBLEM_NODE_RESTARTING, object);
+    return find_open(all, PROBLEM_NODE_RESTARTING, object) == NULL;
 }
 
 static void begin(struct history_problems *all, struct tracked *t, int64_t wall_ms,
@@ -337,7 +337,21 @@ bool history_problems_carry(struct history_problems *all, const struct cluster_s
 
 /* ---- sweeping ---- */
 
-/* Whether a degraded partition lacks only replicas of brokers that are stopped for maintenance. */
+static bool has_paged_for_absence(const struct history_problems *all, const char *broker)
+{
+    static const enum problem_code codes[] = { PROBLEM_BROKER_OFFLINE, PROBLEM_BROKER_DATA_LOST,
+                                               PROBLEM_BROKER_OUTDATED, PROBLEM_BROKER_DISK_FULL };
+    for (size_t i = 0; i < sizeof codes / sizeof *codes; i++) {
+        const struct tracked *t = find_open(all, codes[i], slice_of_text(broker));
+        /* A new leader has yet to set is_due. */
+        if (t != NULL && now_ms(all) - t->hold.began_ms >= hold_down_time_ms(t->code, NULL))
+            return true;
+    }
+    return false;
+}
+
+/* Whether a degraded partition lacks only replicas of brokers that are stopped for maintenance, or
+ * that have their own page. */
 static bool is_excused(const struct history_problems *all, const struct cluster_status_partition *p)
 {
     bool lacks_any = false;
@@ -346,8 +360,9 @@ static bool is_excused(const struct history_problems *all, const struct cluster_
         char id[16];
         if (!r->is_lagging && slice_equal_text(r->state, "running")) continue;
         snprintf(id, sizeof id, "%d", r->broker_id);
-        if (!history_problems_is_open(all, PROBLEM_BROKER_IN_MAINTENANCE, id)) return false;
         lacks_any = true;
+        if (has_paged_for_absence(all, id)) continue;
+        if (!history_problems_is_open(all, PROBLEM_BROKER_IN_MAINTENANCE, id)) return false;
     }
     return lacks_any;
 }
@@ -469,6 +484,7 @@ static void note_carried(struct history_problems *all, const struct cluster_stat
         if (t == NULL) continue;
         t->count++;
         t->was_reported = false;
+        list.at[i].remedies.n = 0; /* they would only close the gap, so the table's is better */
         tell_alerter(all, t, &list.at[i]);
     }
     arena_close(&a);

@@ -3,7 +3,7 @@
 #include "common/base/assert.h"
 #include "common/base/utf8.h"
 
-enum { MESSAGE_BYTES_MAX = 400, LINES_BYTES_MAX = 700, REMEDY_BYTES_MAX = 250 };
+enum { MESSAGE_BYTES_MAX = 400, LINES_BYTES_MAX = 700 };
 
 void alerts_add_plain(struct text *to, struct slice words, size_t bytes_max)
 {
@@ -24,6 +24,9 @@ void alerts_keep(struct alerts *all, enum problem_code code)
 {
     ASSERT(code < PROBLEM_CODES);
     all->of[code].may_exist = true;
+    /* A warning must not be called ended because it has come true. */
+    if (code == PROBLEM_BROKER_DISK_FULL) alerts_keep(all, PROBLEM_BROKER_DISK_FILLING);
+    if (code == PROBLEM_CERTIFICATE_EXPIRED) alerts_keep(all, PROBLEM_CERTIFICATE_EXPIRING);
 }
 
 static bool has_room(const struct due_problems *due, size_t line_bytes)
@@ -41,12 +44,40 @@ static void add_problem(struct due_problems *to, const struct problem *p)
     text_put(&to->lines, "\n");
 }
 
+/* False if the command would need quotes, or has a character that must be replaced. */
+static bool add_remedy(struct text *to, const struct remedy *r)
+{
+    bool is_exact = true;
+    alerts_add_plain(to, r->description, SIZE_MAX);
+    for (uint32_t i = 0; i < r->command.n; i++) {
+        text_put(to, i == 0 ? ": " : " ");
+        size_t start = to->n;
+        alerts_add_plain(to, r->command.at[i], SIZE_MAX);
+        is_exact &= to->n > start && strpbrk(to->at + start, " ?;()'") == NULL;
+    }
+    return is_exact;
+}
+
+/* The table's remedy cannot fit every cause of a code. This takes the problem's alternatives, the best
+ * first, until one is lossy or cannot be shown completely. */
+static void take_remedies(struct due_problems *to, const struct problem *p)
+{
+    struct text t = { 0 };
+    for (uint32_t i = 0; i < p->remedies.n && !p->remedies.at[i].is_lossy; i++) {
+        if (i > 0) text_put(&t, "\nOr: ");
+        if (!add_remedy(&t, &p->remedies.at[i]) || t.n > ALERT_REMEDY_BYTES_MAX) break;
+        slice_to_text(slice_of(t.at, t.n), to->remedy, sizeof to->remedy);
+    }
+    text_close(&t);
+}
+
 void alerts_note_due(struct alerts *all, enum problem_code code, const struct problem *p,
                      int64_t known_ms)
 {
     ASSERT(problem_alerting_of(code).urgency != PROBLEM_URGENCY_NONE);
     struct due_problems *due = &all->of[code].sweeping;
     if (due->count == 0 || known_ms > due->latest_known_ms) due->latest_known_ms = known_ms;
+    if (due->count == 0) take_remedies(due, p);
     add_problem(due, p);
 }
 
@@ -94,8 +125,11 @@ char *alerts_text(const struct alerts *all, enum problem_code code)
     struct text t = { 0 };
     if (due->listed > 0) text_put(&t, due->lines.at);
     if (due->count > due->listed) text_add(&t, "and %zu more\n", due->count - due->listed);
-    text_put(&t, "Remedy: ");
-    alerts_add_plain(&t, slice_of_text(problem_row(code)->remedy), REMEDY_BYTES_MAX);
+    text_put(&t, due->remedy[0] != '\0' && due->count > 1 ? "Remedy for the first: " : "Remedy: ");
+    if (due->remedy[0] != '\0')
+        text_put(&t, due->remedy);
+    else
+        alerts_add_plain(&t, slice_of_text(problem_row(code)->remedy), ALERT_REMEDY_BYTES_MAX);
     ASSERT(t.n <= ALERT_TEXT_BYTES_MAX);
     return text_take(&t);
 }

@@ -12,6 +12,7 @@ enum {
     MINUTE_MS = 60000,
     ALERT_QUIET_MS = 5 * MINUTE_MS, /* without the code, after which its alert closes */
     ALERT_PROBLEMS_MAX = 5,
+    ALERT_REMEDY_BYTES_MAX = 240,
     ALERT_TEXT_BYTES_MAX = 1000,
 };
 
@@ -22,7 +23,8 @@ enum alert_state {
 };
 
 struct due_problems {
-    struct text lines; /* the messages of the first ones */
+    struct text lines;                       /* the messages of the first ones */
+    char remedy[ALERT_REMEDY_BYTES_MAX + 1]; /* the first one's own; empty: that of the table */
     size_t listed, count;
     int64_t latest_known_ms;
 };
@@ -52,7 +54,7 @@ void alerts_note_due(struct alerts *all, enum problem_code code, const struct pr
  * outage hits its objects seconds apart. */
 void alerts_note_waiting(struct alerts *all, enum problem_code code, const struct problem *p);
 void alerts_finish_sweep(struct alerts *all, int64_t now_ms);
-/* The due problems and the remedy, without any markup. The caller frees the result. */
+/* The due problems and the first one's remedy, without any markup. The caller frees the result. */
 char *alerts_text(const struct alerts *all, enum problem_code code);
 void alerts_reset(struct alerts *all);
 

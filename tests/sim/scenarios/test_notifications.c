@@ -374,8 +374,21 @@ TEST(maintenance_does_not_excuse_the_partitions_of_another_broker)
     assert_int_equal(operator_runs(&op, "topic create other --place 1,2,4 --wait"), 0);
     assert_int_equal(operator_runs(&op, "broker maintenance 3 --wait"), 0);
     flotilla_stop(f, BROKER(3));
-    flotilla_kill(f, BROKER(4), SIM_KILL);
-    WITHIN("Reach", 15 * MINUTE + NOTICE_MS, CHAT->alerts[PROBLEM_PARTITION_DEGRADED].is_open);
+    for (int peer = 1; peer <= 2; peer++)
+        sim_cut(flotilla_process(f, BROKER(4)), flotilla_process(f, BROKER(peer)), SIM_BOTH_WAYS);
+    WITHIN("Reach", 16 * MINUTE + NOTICE_MS, CHAT->alerts[PROBLEM_PARTITION_DEGRADED].is_open);
+    end_scene();
+}
+
+TEST(a_dead_broker_is_one_page_without_a_ticket_for_its_partitions)
+{
+    begin_scene(1, 1);
+    flotilla_kill(f, BROKER(2), SIM_KILL);
+    flotilla_run(f, 17 * MINUTE);
+    assert_non_null(strstr(PAGER->body, "Remedy: start broker 2, or repair"));
+    restart_controller();
+    flotilla_run(f, 2 * MINUTE);
+    INVARIANT("Calm", CHAT->alerts[PROBLEM_BROKER_OFFLINE].is_open && CHAT->requests == 1);
     end_scene();
 }
 
@@ -550,6 +563,10 @@ TEST(no_code_ends_while_what_it_names_is_silent_and_each_ends_when_that_reports)
 
     for (size_t i = 0; i < 3; i++) flotilla_start(f, silent[i]);
     flotilla_run(f, 2 * MINUTE);
+    for (enum problem_code code = 0; code < PROBLEM_CODES; code++)
+        if (has_open_problem(code) != (code == FINDING_QUEUE_JOBS_REPEATED))
+            fail_msg("Reach: %s is in the wrong state", problem_row(code)->code);
+    flotilla_run(f, 14 * MINUTE); /* the brokers have counted late deletions again */
     for (enum problem_code code = 0; code < PROBLEM_CODES; code++)
         if (has_open_problem(code)) fail_msg("Reach: %s has not ended", problem_row(code)->code);
     end_scene();

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "common/health/problems.h"
 #include "common/health/wait.h"
 #include "controller/notify/hold_down.h"
 #include "tests/lib/c/test.h"
@@ -145,6 +146,47 @@ TEST(a_text_has_five_problems_and_the_remedy_without_markup)
     assert_non_null(strstr(text, "größe ?all ??x? ?a?(b) '????\ngröße"));
     assert_non_null(strstr(text, "\nand 295 more\nRemedy: Start it."));
     free(text);
+}
+
+static void expect_remedy(struct remedy_command second, int problems, const char *expected)
+{
+    struct arena arena;
+    struct problem_array list = { 0 };
+    struct problems ps = { .arena = &arena, .list = &list };
+    arena_init(&arena, SIZE_MAX);
+    assert_true(problems_add(&ps, TICKET, "1", "x"));
+    remedy_act(&ps, REMEDY_REPAIR, REMEDY_NO_NODE, "fix <it>");
+    remedy_run(&ps, &second);
+    alerts_reset(&alerts);
+    for (int i = 0; i < problems; i++) alerts_note_due(&alerts, TICKET, list.at, 0);
+    alerts_finish_sweep(&alerts, 0);
+    char *text = alerts_text(&alerts, TICKET);
+    assert_string_equal(strstr(text, "Remedy"), expected);
+    free(text);
+    alerts_reset(&alerts);
+    arena_close(&arena);
+}
+
+TEST(a_text_has_the_problems_own_remedies_but_no_lossy_or_altered_command)
+{
+    struct remedy_command c = { "look", "queue peek", .operands = { "jobs" } };
+    expect_remedy(c, 1, "Remedy: fix ?it?\nOr: look: flotilla queue peek jobs");
+    c.is_lossy = true;
+    expect_remedy(c, 2, "Remedy for the first: fix ?it?");
+    c = (struct remedy_command){ "look", "queue peek", .operands = { "jobs*" } };
+    expect_remedy(c, 1, "Remedy: fix ?it?");
+}
+
+TEST(the_alert_of_a_filling_disk_stays_open_while_a_disk_is_full)
+{
+    begin("slack");
+    note(PROBLEM_BROKER_DISK_FILLING, 0);
+    sweep_after(MINUTE_MS);
+    alerts_keep(&alerts, PROBLEM_BROKER_DISK_FULL);
+    sweep_after(ALERT_QUIET_MS);
+    assert_int_equal(alerts.of[PROBLEM_BROKER_DISK_FILLING].state, ALERT_OPEN);
+    sweep_after(ALERT_QUIET_MS);
+    assert_int_equal(alerts.of[PROBLEM_BROKER_DISK_FILLING].state, ALERT_CLOSED);
 }
 
 TEST(every_text_is_within_its_limit_and_has_its_whole_remedy)
