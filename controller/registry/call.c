@@ -85,11 +85,9 @@ void rest_fail_schema(struct rest_call *c, enum status why, const struct err *er
 
 struct stored_subject rest_settings(const struct rest_call *c)
 {
-    struct stored_subject global = schemas_subject(c->store, slice_of_text(""));
+    struct stored_subject global = schemas_global(c->store);
     struct stored_subject s = schemas_subject(c->store, c->subject);
     if (s.compatibility == COMPATIBILITY_LEVEL_UNSET) s.compatibility = global.compatibility;
-    if (s.compatibility == COMPATIBILITY_LEVEL_UNSET)
-        s.compatibility = COMPATIBILITY_LEVEL_BACKWARD;
     if (s.mode == REGISTRY_MODE_UNSET || global.mode == REGISTRY_MODE_READONLY_OVERRIDE)
         s.mode = global.mode;
     if (s.mode == REGISTRY_MODE_UNSET) s.mode = REGISTRY_MODE_READWRITE;

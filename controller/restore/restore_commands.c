@@ -131,6 +131,21 @@ static enum restore_next next_schemas(const struct making *m)
     return has_more ? RESTORE_COMMAND : RESTORE_COMPLETE;
 }
 
+/* The backup may have no compatibility level, and another default than this cluster. */
+static enum restore_next next_registry_settings(const struct making *m)
+{
+    if ((*m->row)++ > 0) return RESTORE_COMPLETE;
+    struct stored_subject *row = arena_alloc(m->arena, sizeof *row);
+    ASSERT(row != NULL);
+    *row = m->source->registry_settings;
+    *m->out = (struct metadata_command){
+        .kind = METADATA_COMMAND_CHANGE_SCHEMAS,
+        .change_schemas = { .origin = SCHEMA_CHANGE_ORIGIN_RESTORE,
+                            .subjects = { .at = row, .n = 1 } },
+    };
+    return RESTORE_COMMAND;
+}
+
 bool restore_can_place(const struct source_topic *t, const struct restore_target *target,
                        struct err *why)
 {
@@ -228,8 +243,17 @@ enum restore_next restore_next_command(const struct restore_source *source,
                                        struct metadata_command *out, struct err *why)
 {
     static enum restore_next (*const tables[])(const struct making *m) = {
-        next_cluster_configs, next_group_configs, next_users,   next_acls,  next_quotas,
-        next_revocation,      next_schema_id,     next_schemas, next_topic, next_purge,
+        next_cluster_configs,
+        next_group_configs,
+        next_users,
+        next_acls,
+        next_quotas,
+        next_revocation,
+        next_schema_id,
+        next_schemas,
+        next_registry_settings,
+        next_topic,
+        next_purge,
     };
     const struct making m = {
         source, access_rows(source->access), target, &cursor->row, arena, out, why, &cursor->schemas

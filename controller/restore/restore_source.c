@@ -536,6 +536,7 @@ static void keep_schemas(struct restore_source *s, struct store *store)
     uint64_t chance;
     env_random(s->opts.env, &chance, sizeof chance);
     s->next_schema_id = schemas_id_after_loss(state.next_id, chance);
+    s->registry_settings = schemas_global(store);
     if (state.revision != 0) s->schemas = store;
 }
 

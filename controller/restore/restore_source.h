@@ -17,6 +17,7 @@
 #include "proto/gen/cluster_image.h"
 #include "proto/gen/restore_cluster.h"
 #include "proto/gen/restore_plan.h"
+#include "proto/gen/schema_tables.h"
 
 struct source_topic {
     struct topic_row row;
@@ -63,7 +64,8 @@ struct restore_source {
     uint64_t next_producer_id;
     struct store *schemas;  /* the backup, which stays open; NULL if its registry was never used */
     int64_t next_schema_id; /* above those that the cluster may have used after the backup */
-    ARRAY_OF(struct uuid) deleted_topics; /* whose objects may still be in the bucket */
+    struct stored_subject registry_settings; /* see schemas_global */
+    ARRAY_OF(struct uuid) deleted_topics;    /* whose objects may still be in the bucket */
     /* Deleted after the backup that the operator has chosen, or the source of an unfinished copy. */
     ARRAY_OF(struct uuid) revived_topics;
     int64_t chosen_backup_ms; /* 0: the newest */

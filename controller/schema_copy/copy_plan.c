@@ -292,19 +292,13 @@ static bool is_displaced(struct slice subject)
     return subject.n > n && memcmp(subject.at + subject.n - n, DISPLACED_SUFFIX, n) == 0;
 }
 
-static enum compatibility_level level_or_default(enum compatibility_level level)
-{
-    return level == COMPATIBILITY_LEVEL_UNSET ? COMPATIBILITY_LEVEL_BACKWARD : level;
-}
-
 /* The global level is copied, and then also applies to the subjects that only this registry has. */
 static void note_inherited_level(const struct copy_plan *p, const struct stored_version *local)
 {
     const struct listed_subject *global = p->source->subjects;
-    enum compatibility_level copied = level_or_default(global->row.compatibility);
+    enum compatibility_level copied = global->row.compatibility;
     struct stored_version earlier;
-    if (global->has_config &&
-        copied != level_or_default(schemas_subject(p->store, global->row.subject).compatibility) &&
+    if (global->has_config && copied != schemas_global(p->store).compatibility &&
         schemas_subject(p->store, local->subject).compatibility == COMPATIBILITY_LEVEL_UNSET &&
         !schemas_version_at_most(p->store, local->subject, local->version - 1, VERSIONS_LIVE,
                                  &earlier))

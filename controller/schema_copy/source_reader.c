@@ -502,6 +502,9 @@ static void take_config(const struct source_reader *r, struct listed_subject *s,
         s->row.normalization =
             json_is_true(normalize) ? SCHEMA_NORMALIZATION_ON : SCHEMA_NORMALIZATION_OFF;
     if (s->row.subject.n == 0) {
+        /* The default of Confluent's API, which is laxer than this registry's. */
+        if (s->row.compatibility == COMPATIBILITY_LEVEL_UNSET)
+            s->row.compatibility = COMPATIBILITY_LEVEL_BACKWARD;
         r->listing->restricts_registration =
             json_is_true(json_object_get(config, SETTING_RESTRICTION));
     } else if (schema_member_is_set(config, "alias")) {

@@ -11,5 +11,7 @@ void apply_change_schemas(struct applying *a, const struct metadata_command_chan
 
 /* Within the transaction of a recovery or a command: see schemas_id_after_loss. */
 void schemas_skip_lost_ids(struct store *s, uint64_t chance);
+/* Stores the global compatibility level that is in force, before an upgrade changes the default. */
+void schemas_keep_compatibility(struct store *s);
 
 #endif

@@ -5,8 +5,8 @@
  * - Every version has its schema.
  * - Every reference of a parsed schema names a version that exists.
  *
- * Only schemas_state and schemas_subject may be called below feature level 4. Results live in the
- * given arena, which must have no limit. Used only on the event loop. */
+ * Only schemas_state, schemas_subject and schemas_global may be called below feature level 4. Results
+ * live in the given arena, which must have no limit. Used only on the event loop. */
 #ifndef FLOTILLA_CONTROLLER_STATE_SCHEMAS_H
 #define FLOTILLA_CONTROLLER_STATE_SCHEMAS_H
 
@@ -91,6 +91,8 @@ int32_t schemas_outside_referrer(struct store *s, struct slice subject, enum ver
 
 /* Everything is unset for an unknown subject. */
 struct stored_subject schemas_subject(struct store *s, struct slice subject);
+/* The global settings. Their compatibility level is the one in force, also if none is stored. */
+struct stored_subject schemas_global(struct store *s);
 /* Replaces *cursor, which starts as zeros, with the next row. The global settings come first. */
 bool schemas_next_subject(struct store *s, struct arena *a, struct stored_subject *cursor);
 

@@ -107,9 +107,9 @@ def test_config_sets_and_lifts_a_read_only_mode_together_with_a_level(shared_clu
         return list(shared_cluster.ask("schema", "config", *words).values())
 
     assert config("set", "--mode", "READONLY", "--compatibility", "FULL") == ["set", "FULL", False, "READONLY"]
-    assert config() == config("--global", "--reset") == [None, "BACKWARD", False, "READWRITE"]
+    assert config() == config("--global", "--reset") == [None, "BACKWARD_TRANSITIVE", False, "READWRITE"]
     assert config("set", "--mode", "READWRITE", "--normalize", "true") == ["set", "FULL", True, "READWRITE"]
-    assert config("set", "--reset") == config("set", "--reset") == ["set", "BACKWARD", False, "READWRITE"]
+    assert config("set", "--reset") == config("set", "--reset") == ["set", "BACKWARD_TRANSITIVE", False, "READWRITE"]
 
 
 @pytest.mark.parametrize(

@@ -109,7 +109,8 @@ def test_a_subject_is_configured_and_deleted_in_two_steps(browser: Browser, cons
     for schema in ('"int"', '"long"'):
         console.call("schema/register", subject=MARKUP, schema=schema)
     browser.go("schemas", MARKUP)
-    for chosen, shown in ((("FULL", "READONLY"), ("Full", "Read-only")), (("", ""), ("Backward", "Read and write"))):
+    inherited = ("Backward transitive", "Read and write")
+    for chosen, shown in ((("FULL", "READONLY"), ("Full", "Read-only")), (("", ""), inherited)):
         configure(*chosen)
         browser.wait("the settings", lambda s=shown: (browser.figure("Compatibility"), browser.figure("Mode")) == s)
     delete("Delete version")

@@ -155,7 +155,18 @@ def test_a_subject_without_settings_follows_the_global_ones(rest: Registry) -> N
     assert (
         rest.get("/config/plain?defaultToGlobal=true") == rest.ok("DELETE", "/config") == {"compatibilityLevel": "FULL"}
     )
-    assert (rest.get("/config"), rest.get("/mode")) == ({"compatibilityLevel": "BACKWARD"}, {"mode": "READWRITE"})
+    assert rest.get("/config") == {"compatibilityLevel": "BACKWARD_TRANSITIVE"}
+    assert rest.get("/mode") == {"mode": "READWRITE"}
+
+
+def test_by_default_a_removed_field_cannot_return_with_another_type(rest: Registry) -> None:
+    def version(*fields: dict[str, object]) -> str:
+        return json.dumps({"type": "record", "name": "Order", "fields": [{"name": "id", "type": "int"}, *fields]})
+
+    rest.register("returns", version({"name": "total", "type": "string"}))
+    rest.register("returns", version())
+    third = version({"name": "total", "type": "long", "default": 0})
+    assert rest.error("POST", "/subjects/returns/versions", {"schema": third}) == 409
 
 
 # ---- deletion and modes ----

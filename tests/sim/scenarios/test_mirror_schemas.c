@@ -130,6 +130,20 @@ TEST(ids_guids_deletions_and_settings_are_copied_from_every_kind_of_registry)
     }
 }
 
+TEST(source_with_confluents_default_level_keeps_it_whether_it_names_it_or_not)
+{
+    for (int is_named = 0; is_named < 2; is_named++) {
+        begin_with(1, 1);
+        scripted_registry_add("a", 1, 1, "first");
+        if (is_named) scripted_registry_respond("/config", "{\"compatibilityLevel\":\"BACKWARD\"}");
+        expect_words(rest_get(TARGET, "/config"), "\"BACKWARD_TRANSITIVE\"");
+        start_copying();
+        expect_words(rest_get(TARGET, "/config"), "\"BACKWARD\"");
+        assert_false(contains(compare(), "difference"));
+        mirror_story_end(NULL);
+    }
+}
+
 TEST(registry_is_read_only_while_it_is_copied_but_finds_known_schemas)
 {
     begin_with(2, 1);

@@ -7,6 +7,7 @@
 #include "tests/sim/cluster/registry_client.h"
 #include "tests/sim/cluster/registry_workload.h"
 #include "tests/sim/cluster/restore_story.h"
+#include "tests/sim/cluster/sim_operator.h"
 
 static struct registry_client *client;
 
@@ -369,6 +370,57 @@ TEST(a_restore_from_the_bucket_brings_the_registry_and_skips_the_ids_that_the_ba
     assert_non_null(strstr(registry_exchange_text(x, "message"), "the id of another schema"));
     must("POST", "/subjects/imports/versions",
          arena_printf(&arena, "{\"schema\":\"lost\",\"id\":%d}", lost));
+}
+
+static const char *global_level(void)
+{
+    return registry_exchange_text(get(1, "/config"), "compatibilityLevel");
+}
+
+static void begin_at_previous_level(void)
+{
+    arena_init(&arena, SIZE_MAX);
+    bucket = sim_bucket_new(1);
+    const struct flotilla_opts opts = story_options(3, 1);
+    struct flotilla *f = flotilla_new(1, &opts);
+    flotilla_start_all(f);
+    flotilla_controller(f, 1)->node.identity.feature_level_max = FEATURE_LEVEL_7;
+    flotilla_settle(f, PATIENCE_MS);
+    *HERE = (struct served_cluster){ f, kafka_new(f, "client", (int[]){ 1, 0 }),
+                                     sysadmin_new(f, "admin") };
+    client = registry_client_new(f);
+    create_tiered("events", "delete");
+    flotilla_stop(f, CONTROLLER(1));
+    start_all(HERE);
+    flotilla_run(f, 2 * UPLOAD_MS);
+    assert_string_equal(global_level(), "BACKWARD");
+}
+
+static void restore_into_new_cluster(void)
+{
+    flotilla_run(HERE->f, 60000);
+    lose_all_disks();
+    assert_string_equal(global_level(), "BACKWARD_TRANSITIVE");
+    restore(HERE, REQUEST(START, .is_forced = true));
+}
+
+TEST(an_upgrade_and_a_later_restore_keep_the_compatibility_level)
+{
+    begin_at_previous_level();
+    struct sim_operator op = { HERE->f, .admin = HERE->admin };
+    assert_int_equal(operator_runs(&op, "cluster upgrade --finalize"), 0);
+    assert_string_equal(global_level(), "BACKWARD");
+    restore_into_new_cluster();
+    assert_string_equal(global_level(), "BACKWARD");
+}
+
+TEST(a_backup_from_before_the_upgrade_brings_its_default_compatibility_level)
+{
+    begin_at_previous_level();
+    must("PUT", "/config", "{\"normalize\":true}");
+    restore_into_new_cluster();
+    assert_string_equal(global_level(), "BACKWARD");
+    assert_true(json_is_true(json_object_get(get(1, "/config")->body, "normalize")));
 }
 
 TEST(a_restore_from_the_bucket_needs_a_cluster_without_schemas)

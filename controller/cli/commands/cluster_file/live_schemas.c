@@ -146,7 +146,7 @@ static int remark_defaults(struct live_reading *r)
     json_object_foreach(options, key, value)
     {
         const char *text = json_string_value(value);
-        if (strcmp(text, "BACKWARD") != 0 && strcmp(text, "READWRITE") != 0 &&
+        if (strcmp(text, "BACKWARD_TRANSITIVE") != 0 && strcmp(text, "READWRITE") != 0 &&
             strcmp(text, "false") != 0)
             live_cluster_remark(r->live, DECLARED_SCHEMA,
                                 "all subjects: run flotilla schema config --global --%s %s", key,
