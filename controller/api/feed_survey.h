@@ -1,4 +1,4 @@
-/* Asks the leaders of a topic's partitions where their logs end, and how far the subscriptions have come.
+/* Asks the leaders of a topic's partitions where their logs end, and how far subscriptions and uploads are.
  *
  * A round sends one ListOffsets with `wants_feeds` to each leader. A leader answers only if its metadata
  * is as new as the controller's was at the start, so an answer also proves that it applies every earlier
@@ -16,6 +16,7 @@ struct feed_survey {
     struct uuid topic_id;
     struct uuid queue_id; /* zero: all subscribers */
     uint64_t timeout_ms;  /* no round begins later */
+    bool wants_upload;    /* the leaders upload at once, and report how far they are */
     /* Runs after each round. NULL stands for feed_survey_is_complete. */
     bool (*has_enough)(struct feed_survey *s);
     /* Runs exactly once, never from inside the start. TIMED_OUT, NOT_LEADER, or NOT_FOUND if the topic is

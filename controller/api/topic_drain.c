@@ -5,10 +5,18 @@
 
 #include "common/base/order.h"
 #include "controller/api/feed_survey.h"
+#include "controller/api/topic_settings.h"
 #include "controller/state/stored_subscriptions.h"
 
 /* The first outlasts an election. A shorter wait than the last could not tell a stall. */
 enum { STALLED_MS = 5000, RESPONSE_MS = 2000, WAIT_MS_MIN = 7000, WAIT_MS_MAX = 60000 };
+/* A large object shows no progress until it is complete. This leaves half of a client's usual timeout. */
+enum { UPLOAD_MS = 15000 };
+
+struct drained_upload {
+    int64_t target; /* the offset that it must reach, or -1 until a leader has told it */
+    bool is_done;
+};
 
 struct drained_queue {
     struct drain *all;
@@ -28,7 +36,9 @@ struct drain {
     struct feed_survey survey;
     struct drained_queue *queues;
     size_t n, waiting;
-    uint64_t moved_ms;
+    struct drained_upload *uploads; /* by partition; NULL unless the topic is uploaded */
+    size_t uploads_left;
+    uint64_t started_ms, moved_ms;
     struct admin_outcome outcome;
     void (*on_done)(void *arg, struct admin_outcome outcome);
     void *arg;
@@ -99,6 +109,10 @@ static void on_drained(struct feed_survey *s, enum status result)
                                 "The topic was not deleted, because its subscriptions are still "
                                 "forwarding earlier records to their queues. Try again.");
     for (size_t i = 0; result == STATUS_OK && i < d->n; i++) note_loss(&d->queues[i]);
+    if (result == STATUS_OK && d->uploads_left > 0)
+        TRACE_WARN(d->call->controller->env->trace,
+                   "deleting a topic before its last records are uploaded topic=%s partitions=%zu",
+                   d->topic.name, d->uploads_left);
     if (d->waiting == 0) end_drain(d);
 }
 
@@ -117,6 +131,24 @@ static bool observe(struct drained_queue *q, const struct feed_survey *s, size_t
     return q->left[partition] != before;
 }
 
+/* Returns whether the deletion should still wait for the bucket. */
+static bool awaits_uploads(struct drain *d, uint64_t now_ms)
+{
+    const struct feed_survey *s = &d->survey;
+    bool is_uploading = false;
+    for (size_t i = 0; d->uploads_left > 0 && i < s->n && i < (size_t)d->topic.partitions; i++) {
+        const struct list_offsets_partition_result *p = &s->partitions[i];
+        struct drained_upload *u = &d->uploads[i];
+        if (p->offset < 0 || u->is_done) continue;
+        if (u->target < 0) u->target = p->stable_offset;
+        u->is_done = p->uploaded_offset >= u->target;
+        d->uploads_left -= u->is_done;
+        is_uploading |= !u->is_done && !p->is_upload_failing;
+    }
+    return d->uploads_left > 0 &&
+           now_ms - d->started_ms < min_u64(is_uploading ? UPLOAD_MS : STALLED_MS, s->timeout_ms);
+}
+
 static bool is_drained_or_stalled(struct feed_survey *s)
 {
     struct drain *d = CONTAINER_OF(s, struct drain, survey);
@@ -128,7 +160,7 @@ static bool is_drained_or_stalled(struct feed_survey *s)
             if (s->partitions[i].offset >= 0 && observe(q, s, i)) d->moved_ms = now_ms;
         is_drained &= backlog_of(q, &is_known) == 0 && is_known;
     }
-    return is_drained || now_ms - d->moved_ms > STALLED_MS;
+    return !awaits_uploads(d, now_ms) && (is_drained || now_ms - d->moved_ms > STALLED_MS);
 }
 
 static void init_queue(struct drain *d, struct drained_queue *q, const struct subscribing_queue *of)
@@ -143,6 +175,18 @@ static void init_queue(struct drain *d, struct drained_queue *q, const struct su
     for (size_t i = 0; i < partitions; i++) q->targets[i] = -1;
 }
 
+/* A broker of 0.7.0 would not report its uploads. */
+static void init_uploads(struct drain *d)
+{
+    struct topic_config config = topic_settings_stored_config(d->call, d->topic.topic_id);
+    if (!config.is_tiered || config.is_upload_disabled || d->topic.is_internal ||
+        store_feature_level(metadata_group_store(d->call->controller->metadata)) < FEATURE_LEVEL_8)
+        return;
+    d->uploads_left = (size_t)d->topic.partitions;
+    d->uploads = arena_array(&d->arena, d->uploads_left, sizeof *d->uploads);
+    for (size_t i = 0; i < d->uploads_left; i++) d->uploads[i].target = -1;
+}
+
 void topic_drain_start(struct admin_call *c, const struct topic_row *topic, int32_t timeout_ms,
                        void (*on_done)(void *arg, struct admin_outcome outcome), void *arg)
 {
@@ -150,6 +194,7 @@ void topic_drain_start(struct admin_call *c, const struct topic_row *topic, int3
     ASSERT(d != NULL);
     *d = (struct drain){ c,
                          *topic,
+                         .started_ms = env_now_ms(c->controller->env),
                          .moved_ms = env_now_ms(c->controller->env),
                          .outcome = admin_fine(),
                          .on_done = on_done,
@@ -158,7 +203,8 @@ void topic_drain_start(struct admin_call *c, const struct topic_row *topic, int3
     struct subscribing_queues all =
         stored_subscribers(metadata_group_store(c->controller->metadata),
                            slice_of_text(topic->name), &d->arena);
-    if (all.n == 0) {
+    init_uploads(d);
+    if (all.n == 0 && d->uploads == NULL) {
         end_drain(d);
         return;
     }
@@ -169,6 +215,7 @@ void topic_drain_start(struct admin_call *c, const struct topic_row *topic, int3
         .topic_id = topic->topic_id,
         .timeout_ms =
             (uint64_t)min_i64(max_i64((int64_t)timeout_ms - RESPONSE_MS, WAIT_MS_MIN), WAIT_MS_MAX),
+        .wants_upload = d->uploads != NULL,
         .has_enough = is_drained_or_stalled,
         .cb = on_drained,
     };

@@ -1,10 +1,11 @@
-/* Lets the subscriptions of a topic forward their backlogs before the topic is deleted:
+/* Lets a topic's records reach its subscribers and the bucket before the topic is deleted:
  *
- * 1. Ask the leaders for their ends, and wait until every subscription has passed them.
+ * 1. Ask the leaders for their ends, and wait until every subscription and the uploads have passed them.
  * 2. If none has moved for five seconds, the rest are stalled. A subscriber has no veto, so store a note of
  *    each one's loss (stored_subscriptions.h), which counts once the topic is gone.
  *
  * If a subscription still moves when the request's time is over, the deletion fails, and nothing is lost.
+ * Uploads never fail a deletion. They get 15 seconds, or five if they fail or their partitions have no leader.
  *
  * Used only on the event loop. It lives in the request's arena. */
 #ifndef FLOTILLA_CONTROLLER_API_TOPIC_DRAIN_H
@@ -13,7 +14,7 @@
 #include "controller/api/admin.h"
 #include "controller/state/query.h"
 
-/* on_done runs exactly once, and from inside if the topic has no subscribers. */
+/* on_done runs exactly once, and from inside if the topic has neither subscribers nor uploads. */
 void topic_drain_start(struct admin_call *c, const struct topic_row *topic, int32_t timeout_ms,
                        void (*on_done)(void *arg, struct admin_outcome outcome), void *arg);
 

@@ -103,6 +103,22 @@ struct topic_config topic_settings_config(const struct topic_settings *s)
     return config;
 }
 
+struct topic_config topic_settings_stored_config(const struct admin_call *c, struct uuid topic_id)
+{
+    struct arena arena;
+    struct admin_call scratch = { .controller = c->controller, .arena = &arena };
+    struct config_rows rows;
+    struct topic_settings s;
+    arena_init(&arena, SIZE_MAX); /* in proportion to the stored settings */
+    bool fits = query_topic_configs(metadata_group_store(c->controller->metadata), &arena, topic_id,
+                                    &rows) == STATUS_OK &&
+                topic_settings_load(&s, &scratch, &rows).code == 0;
+    ASSERT(fits);
+    struct topic_config config = topic_settings_config(&s);
+    arena_close(&arena);
+    return config;
+}
+
 struct admin_outcome topic_settings_set(struct topic_settings *s, enum setting_source scope,
                                         const struct topic_option *option, struct slice value,
                                         struct slice *stored)

@@ -42,6 +42,8 @@ const char *topic_settings_effective(const struct topic_settings *s,
 /* Whether a description of all settings has this one. See topic_option_is_unlisted. */
 bool topic_settings_is_listed(const struct topic_settings *s, const struct topic_option *option);
 struct topic_config topic_settings_config(const struct topic_settings *s);
+/* The same for a topic as it is stored. It takes nothing from the request's arena. */
+struct topic_config topic_settings_stored_config(const struct admin_call *c, struct uuid topic_id);
 
 /* Checks a value, including the feature level that it needs, and sets it for the topic or the
  * cluster. *stored is the text to propose. */

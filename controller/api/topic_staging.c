@@ -117,17 +117,12 @@ struct admin_outcome topic_staging_check_settings(const struct topic_settings *s
 bool topic_staging_is_uploaded(const struct topic_settings *s)
 {
     struct admin_call *c = s->call;
-    struct store *store = metadata_group_store(c->controller->metadata);
     const char *name = own_value(s, STAGING_DELIVER_TO);
     struct topic_row target;
-    struct config_rows rows;
-    struct topic_settings settings;
     if (name == NULL) return false;
     return topic_find(c, slice_of_text(name), (struct uuid){ { 0 } }, &target).code == 0 &&
            !is_staging_topic(target.topic_id) &&
-           query_topic_configs(store, c->arena, target.topic_id, &rows) == STATUS_OK &&
-           topic_settings_load(&settings, c, &rows).code == 0 &&
-           topic_settings_config(&settings).is_tiered;
+           topic_settings_stored_config(c, target.topic_id).is_tiered;
 }
 
 struct admin_outcome topic_staging_check_growth(struct admin_call *c, const struct topic_row *topic,

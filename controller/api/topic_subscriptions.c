@@ -53,16 +53,9 @@ static struct topic_role role_of(struct topic_config config, const struct topic_
     return config.role;
 }
 
-static struct admin_outcome load_role(struct admin_call *c, const struct topic_row *topic,
-                                      struct topic_role *out)
+static struct topic_role stored_role(const struct admin_call *c, const struct topic_row *topic)
 {
-    struct config_rows rows;
-    struct topic_settings s;
-    if (query_topic_configs(store_of(c), c->arena, topic->topic_id, &rows) != STATUS_OK ||
-        topic_settings_load(&s, c, &rows).code != 0)
-        return admin_out_of_memory();
-    *out = role_of(topic_settings_config(&s), topic);
-    return admin_fine();
+    return role_of(topic_settings_stored_config(c, topic->topic_id), topic);
 }
 
 /* ---- 2 ---- */
@@ -92,13 +85,12 @@ static struct admin_outcome check_source(const struct subscribing *x, const stru
 {
     struct admin_call *c = x->call;
     struct topic_row topic;
-    struct topic_role role = { 0 };
     struct admin_outcome o = topic_find(c, s->topic, (struct uuid){ { 0 } }, &topic);
     if (o.code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION)
         return admin_fail(c, KAFKA_RESOURCE_NOT_FOUND, "Topic '%.*s' does not exist.",
                           SHOWN(s->topic));
-    if (o.code == 0) o = load_role(c, &topic, &role);
     if (o.code != 0) return o;
+    struct topic_role role = stored_role(c, &topic);
     if (role.kind != TOPIC_ORDINARY && role.kind != TOPIC_SNS)
         return admin_fail(c, KAFKA_INVALID_CONFIG, "'%.*s' is %s, which cannot feed a queue.",
                           SHOWN(s->topic),
@@ -354,8 +346,6 @@ struct admin_outcome topic_subscriptions_check_altered(const struct topic_settin
 struct admin_outcome topic_subscriptions_check_growth(struct admin_call *c,
                                                       const struct topic_row *topic)
 {
-    struct topic_role role = { 0 };
     if (queue_name_before(slice_of_text(topic->name), SNS_TOPIC_SUFFIX).n == 0) return admin_fine();
-    struct admin_outcome o = load_role(c, topic, &role);
-    return o.code == 0 && role.kind == TOPIC_SNS ? refuse_partitions(c) : o;
+    return stored_role(c, topic).kind == TOPIC_SNS ? refuse_partitions(c) : admin_fine();
 }

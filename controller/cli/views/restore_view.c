@@ -53,7 +53,7 @@ static json_t *loss_of(const struct restore_cluster_topic *t)
                  ", and the oldest %" PRIu64 " offsets, whose retention time has passed",
                  t->expired_offsets);
     if (t->gaps == 0)
-        return json_sprintf("newer records, which were not uploaded%s%s", expired, offsets);
+        return json_sprintf("newer records, if not yet uploaded%s%s", expired, offsets);
     return json_sprintf("offsets %" PRIu64 " to %" PRIu64 " of partition %d, because an object is "
                         "missing (%d partition%s a gap)%s%s",
                         t->gap_first_offset, t->gap_end_offset - 1, t->gap_partition, t->gaps,

@@ -355,7 +355,7 @@ def test_after_kills_and_the_loss_of_every_disk_each_partition_is_a_prefix_and_g
 
         with BucketCluster(tmp_path / "new", store, 3, 3, **options) as new:
             preview = {row["topic"]: row for row in new.ask("cluster", "restore", "--dry-run")["topics"]}
-            newer = "newer records, which were not uploaded"
+            newer = "newer records, if not yet uploaded"
             assert {topic: row["loses"] for topic, row in preview.items()} == {
                 "balances": newer, "orders": newer, "scratch": "all records: it was not tiered"}
             restore_despite_kills(new)

@@ -71,6 +71,65 @@ TEST(a_deleted_topic_returns_despite_faults_and_outlives_the_purge_of_its_old_ob
     sim_for_seeds(1, 2, delete_and_restore, NULL);
 }
 
+/* ---- the last records of a deleted topic ---- */
+
+/* No upload is due for five minutes. */
+static void begin_with_waiting_records(uint64_t seed, const char *cleanup_policy)
+{
+    arena_init(&arena, SIZE_MAX);
+    bucket = sim_bucket_new(seed);
+    const struct flotilla_opts opts = { .controllers = 1, .brokers = 3, .bucket = bucket };
+    *HERE = served_cluster_start(flotilla_new(seed, &opts));
+    flotilla_run(HERE->f, 2000);
+    create_tiered("events", cleanup_policy);
+    upload_objects("events", 3);
+}
+
+static uint64_t time_deletion_ms(void)
+{
+    uint64_t began_ms = now_ms();
+    delete_topic("events");
+    return now_ms() - began_ms;
+}
+
+static void delete_before_the_upload(void *arg, uint64_t seed)
+{
+    begin_with_waiting_records(seed, seed % 2 == 0 ? "compact" : "delete");
+    if (seed > 2) sim_bucket_options(bucket)->latency_ms_min = 1000;
+    if (seed > 2) sim_bucket_options(bucket)->latency_ms_max = 2000;
+    assert_in_range(time_deletion_ms(), 0, seed > 2 ? 15000 : 3000);
+    flotilla_run(HERE->f, GRACE_MS);
+    start(of_topic("events", NULL));
+    restore_admin_finish_topic(HERE, of_topic("events", NULL));
+    assert_string_equal(readable(HERE, "events"), "[0,30)");
+    restore_story_end(NULL);
+}
+
+TEST(a_deleted_topic_returns_with_the_records_whose_upload_was_not_due)
+{
+    sim_for_seeds(1, 4, delete_before_the_upload, NULL);
+}
+
+TEST(a_bucket_that_fails_or_hangs_only_delays_a_deletion)
+{
+    for (enum sim_bucket_fault fault = SIM_BUCKET_FAIL; fault <= SIM_BUCKET_HANG; fault++) {
+        begin_with_waiting_records(1, "delete");
+        sim_bucket_options(bucket)->percent[fault] = 100;
+        assert_in_range(time_deletion_ms(), 4000, fault == SIM_BUCKET_HANG ? 16000 : 6000);
+        restore_story_end(NULL);
+    }
+}
+
+TEST(a_partition_without_a_leader_only_delays_a_deletion)
+{
+    begin_with_waiting_records(1, "delete");
+    for (int n = 2; n <= 3; n++) flotilla_kill(HERE->f, BROKER(n), SIM_POWER_LOSS);
+    flotilla_run(HERE->f, 15000);
+    assert_in_range(time_deletion_ms(), 4000, 12000);
+}
+
+/* ---- restores ---- */
+
 static enum sim_bucket_fault hold_copies(void *arg, const struct sim_bucket_request *r)
 {
     return r->verb == BUCKET_PUT && strstr(r->key, "/0/") != NULL ? SIM_BUCKET_FAIL
