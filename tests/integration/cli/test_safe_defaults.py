@@ -151,6 +151,20 @@ def test_a_tiny_retention_needs_a_unit(cluster):
     assert "retention.ms=7ms" in cluster.run("topic", "delete", "kept").stderr
 
 
+def test_a_file_needs_that_unit_too_and_an_export_has_it(cluster, tmp_path):
+    path = tmp_path / "f.yaml"
+    create(cluster, "brief", "retention.ms=7ms", "retention.bytes=5B")
+    for text in ("topics:\n  brief:\n    config: {retention.ms: 7}", "topics:\n  new:\n    config: {retention.bytes: 5}",
+                 "cluster:\n  config:\n    log.retention.ms: 999"):
+        path.write_text(text)
+        done = cluster.run("apply", path)
+        assert done.returncode == USAGE and "f.yaml:3: " in done.stderr and "give it a unit" in done.stderr, text
+    path.write_text(cluster.flotilla("export", "brief"))
+    cluster.flotilla("diff", path, "--check")
+    cluster.flotilla("topic", "delete", "brief", "--wait")
+    cluster.flotilla("apply", path)
+
+
 def test_a_question_names_its_cluster(cluster):
     create(cluster, "doomed")
     with open_question(cluster, "topic delete doomed", 0) as screen:

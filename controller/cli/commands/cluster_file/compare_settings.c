@@ -9,6 +9,7 @@
 #include "common/config/quantity.h"
 #include "common/config/rate_setting.h"
 #include "controller/cli/commands/cluster_file/compare_impl.h"
+#include "controller/cli/commands/topic/topic_config.h"
 
 /* ---- meanings ---- */
 
@@ -125,8 +126,10 @@ bool settings_put(const struct settings_reading *r, struct slice name, struct sl
     const char *key = arena_text(&plan->arena, name);
     struct err why = { { 0 } };
     const char *meaning = parse_setting(plan, r->object->kind, key, value, &why);
-    if (meaning == NULL && !r->is_lenient) {
-        const struct declared_value *written = declared_find(&r->object->settings, key);
+    const struct declared_value *written = declared_find(&r->object->settings, key);
+    if (!r->is_lenient &&
+        (meaning == NULL ||
+         (written != NULL && !topic_config_check_unit(name, slice_of_text(written->text), &why)))) {
         plan_remark(plan, REMARK_ERROR, written != NULL ? written->place : r->object->place,
                     "%s: %s", comparer_title(r->c, r->object), why.text);
         return false;

@@ -8,6 +8,7 @@
 #include "common/security/dead_rule.h"
 #include "controller/cli/commands/cluster_file/export_acls.h"
 #include "controller/cli/commands/cluster_file/file_reader.h"
+#include "controller/cli/commands/topic/topic_config.h"
 
 #define DEAD_LETTER_TOPIC "errors.deadletterqueue.topic.name"
 #define DEAD_LETTER_COPY "errors.deadletterqueue.copy.record.enable"
@@ -21,7 +22,7 @@ struct exporting {
 
 /* ---- values ---- */
 
-/* Only a round number gets a unit, because 1500ms or 1025KiB is no easier to read. */
+/* Only a round number gets a unit that it does not need, because 1500ms or 1025KiB is no easier to read. */
 static json_t *setting_value(const char *name, const char *value)
 {
     struct slice key = slice_of_text(name);
@@ -29,6 +30,8 @@ static json_t *setting_value(const char *name, const char *value)
     const char *why;
     int64_t number;
     char text[32];
+    const char *unit = topic_config_needed_unit(key, slice_of_text(value));
+    if (unit[0] != '\0') return json_sprintf("%s%s", value, unit);
     if (!(is_size || slice_has_suffix(key, ".ms")) ||
         !quantity_parse(QUANTITY_COUNT, slice_of_text(value), &number, &why) || number == 0 ||
         number % (is_size ? 1 << 20 : 1000) != 0)
