@@ -1,4 +1,4 @@
-"""Upgrades revoke what the values drop, beginning with a release of the previous chart."""
+"""Upgrades and rollbacks revoke what the values drop, beginning with a release of the previous chart."""
 
 import json
 
@@ -36,7 +36,7 @@ def listed(release, kind, field):
     return {each[field] for each in json.loads(text)}
 
 
-def test_each_upgrade_revokes_what_the_release_before_it_has_granted(tmp_path):
+def test_each_upgrade_and_rollback_revokes_what_the_release_before_it_has_granted(tmp_path):
     with new_namespace("flotilla-test-access", tmp_path) as release:
         node = {"replicas": 1, "resources": {"requests": {"cpu": "100m", "memory": "128Mi"}}}
         release.values |= {"broker": node, "controller": node, "hooks": {"requireHealthy": False},
@@ -69,3 +69,16 @@ def test_each_upgrade_revokes_what_the_release_before_it_has_granted(tmp_path):
         release.upgrade("--wait")
         assert listed(release, "acl", "principal") == {"User:*", "User:auditor", "User:billing"}
         assert listed(release, "queue", "queue") == {"jobs"}
+
+        release.values |= {"users": [user("vendor")], "acls": [
+            reader("vendor"), {"principal": "auditor", "operations": ["read"], "topics": ["ledger"]}]}
+        release.upgrade("--wait")
+        assert may_read(release, "vendor", "second") and not may_read(release, "billing", "second")
+        release.run("helm", "rollback", "flotilla", "--wait")
+        assert may_read(release, "billing", "second") and not may_read(release, "vendor", "second")
+        assert listed(release, "user", "user") == {"billing"}
+        assert listed(release, "acl", "principal") == {"User:*", "User:auditor", "User:billing"}
+
+        # This revision also needs its ConfigMap of files again.
+        release.run("helm", "rollback", "flotilla", "2", "--wait")
+        assert may_read(release, "reports", "second")

@@ -86,7 +86,7 @@ httpApi:
   enabled: false
 
 # A hook makes the cluster match these, or fails. It removes the ACLs, users and settings that an
-# earlier release had and this one lacks. It never deletes a topic.
+# earlier release created and this one lacks. It never deletes a topic.
 topics: [] # {name: orders, partitions: 6, config: {retention.ms: 604800000}}
 users: [] # {name: shop, passwordSecret: {name: shop, key: password}}
 acls: [] # {principal: shop, producer: true, topics: [orders]}

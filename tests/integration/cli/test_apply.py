@@ -371,3 +371,25 @@ def test_a_standby_passes_the_check_once_it_has_copied_every_kind(tmp_path, file
         eventually("the copies", lambda: west.ask("diff", path, "--prune")["mismatches"] == [], 90, pause=1)
         west.flotilla("apply", path, "--prune")
         assert "= queue shop-jobs is left to mirror east" in west.flotilla("diff", path, "--prune", "--check")
+
+
+def test_with_a_list_of_what_files_have_created_previous_removes_only_that(cluster, file, tmp_path):
+    def principals():
+        return {each["principal"] for each in cluster.ask("acl", "list") if "adopted" in each["principal"]}
+
+    created, previous = tmp_path / "created", tmp_path / "previous.yaml"
+    previous.write_text("users: {adopted-new: {password-file: password}}\nacls:\n" + "".join(
+        f"  - {{principal: adopted-{name}, operation: read, topic: adopted}}\n" for name in ("old", "new")))
+    cluster.flotilla("acl", "add", "adopted-old", "--operation", "read", "--topic", "adopted")
+    done = cluster.run("apply", previous, "--created", previous)
+    assert done.returncode == USAGE and "previous.yaml:1: --created needs" in done.stderr
+    cluster.flotilla("apply", previous, "--created", created, "--dry-run")
+    # Lists outlive the program that wrote them, so these texts must not change.
+    assert created.read_text() == "user adopted-new\nacl Allow User:adopted-new Read on Topic literal:adopted from *\n"
+    cluster.flotilla("apply", previous, "--created", created)
+
+    drop = ("apply", file("owns: [adopted]"), "--previous", previous, "--created", created, "--delete-users", "--check")
+    assert "? the files have dropped 'Allow User:adopted-old Read" in cluster.flotilla(*drop)
+    assert principals() == {"User:adopted-old"} and created.read_text() == ""
+    cluster.flotilla(*drop, "--prune")
+    assert not principals()

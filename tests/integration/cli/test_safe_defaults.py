@@ -154,7 +154,8 @@ def test_a_tiny_retention_needs_a_unit(cluster):
 def test_a_file_needs_that_unit_too_and_an_export_has_it(cluster, tmp_path):
     path = tmp_path / "f.yaml"
     create(cluster, "brief", "retention.ms=7ms", "retention.bytes=5B")
-    for text in ("topics:\n  brief:\n    config: {retention.ms: 7}", "topics:\n  new:\n    config: {retention.bytes: 5}",
+    for text in ("topics:\n  brief:\n    config: {retention.ms: 7}",
+                 "topics:\n  new:\n    config: {retention.bytes: 5}",
                  "cluster:\n  config:\n    log.retention.ms: 999"):
         path.write_text(text)
         done = cluster.run("apply", path)

@@ -38,7 +38,7 @@ def test_the_hooks_provision_and_guard_a_cluster(start_cluster):
     objects = render(controller={"replicas": 1}, broker={"replicas": 2},
                      topics=[{"name": "orders", "replication": 2, "config": {"retention.ms": 259200000}}],
                      acls=[{"principal": principal, "producer": True, "topics": ["orders"]}])
-    for name in ("provision", "provision", "grow", "check-changes", "check-health"):
+    for name in ("provision", "provision", "reprovision", "check-changes", "check-health"):
         done = run_hook(objects, name, cluster, controllers=1, brokers=2)
         assert done.returncode == 0, done.stderr
     assert "259200000" in cluster.flotilla("topic", "config", "orders", "-o", "json")
@@ -136,13 +136,12 @@ def test_cert_manager_does_not_replace_the_ca_of_a_running_cluster(shared_cluste
         assert done.returncode == 1 and "tls.certManager" in done.stderr
 
 
-def test_a_rollback_applies_no_users_or_acls():
-    objects = render(users=[{"name": "ann", "passwordSecret": {"name": "ann", "key": "password"}}],
-                     acls=[{"principal": "ann", "operations": ["read"], "topics": ["t"], "deny": True}])
-    provision = str(objects["Job/my-log-provision"])
-    assert "converge apply" in provision
-    rollback = str([each for each in objects.values() if "rollback" in str(each["metadata"])])
-    assert "--background" in rollback and "converge" not in rollback and "values.yaml" not in rollback
+@pytest.mark.parametrize(("name", "events"), [("provision", "post-install,post-upgrade"),
+                                              ("reprovision", "post-rollback")])
+def test_helm_provisions_after_every_release_and_prints_the_log(name, events):
+    annotations = render()[f"Job/my-log-{name}"]["metadata"]["annotations"]
+    assert annotations["helm.sh/hook"] == events
+    assert annotations["helm.sh/hook-output-log-policy"] == "hook-failed,hook-succeeded"
 
 
 @pytest.mark.parametrize("name", ["check-changes", "provision"])

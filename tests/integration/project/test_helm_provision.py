@@ -15,6 +15,7 @@ pytestmark = pytest.mark.skipif(not has_helm(), reason="Helm is not installed")
 
 SINGLE = {"controller": {"replicas": 1}, "broker": {"replicas": 1}}
 ODD_NAME = "o'neil $(id) <\"\\n&> a=b"
+DENY = {"principal": "intern", "deny": True, "operations": ["read"], "topics": ["ledger"]}
 
 
 def user(name):
@@ -33,31 +34,42 @@ class Releases:
         self.password_file.touch(0o600)
         self.passwords = {name: f"{name}'s password" for name in ("billing", "vendor")}
 
-    def attempt(self, helm_records=(), **values):
+    def attempt(self, helm_records=(), hook="provision", prelude="", **values):
         admin = self.cluster.certs / "admin"
         secrets = {"my-log-admin": {key: (admin / file).read_bytes() for key, file in
                                     (("ca.crt", "ca.pem"), ("tls.crt", "cert.pem"), ("tls.key", "key.pem"))},
                    "passwords": {name: text.encode() for name, text in self.passwords.items()}}
-        pod = Pod(render(**SINGLE, **values), "my-log-provision", secrets, next(self.pods))
+        pod = Pod(render(**SINGLE, **values), f"my-log-{hook}", secrets, next(self.pods))
         (pod.directory / "releases").mkdir()
         for revision, record in enumerate(helm_records, 1):
             (pod.directory / f"releases/v{revision}").write_bytes(record)
-        return run(*pod.command, FLOTILLA_CONTROLLERS=self.cluster.controller_addresses,
+        return run(*pod.command[:-1], prelude + pod.command[-1], FLOTILLA_CONTROLLERS=self.cluster.controller_addresses,
                    FLOTILLA_CERTS=str(pod.directory / "admin"))
 
     def install(self, **values):
         done = self.attempt(**values)
         assert done.returncode == 0, done.stdout + done.stderr
+        return done.stdout
+
+    def run(self, *words, stdin=""):
+        return run("flotilla", *words, "--controllers", self.cluster.controller_addresses,
+                   "--certs", self.cluster.certs / "admin", stdin=stdin)
 
     def flotilla(self, *words, stdin=""):
-        done = run("flotilla", *words, "--controllers", self.cluster.controller_addresses,
-                   "--certs", self.cluster.certs / "admin", stdin=stdin)
+        done = self.run(*words, stdin=stdin)
         assert done.returncode == 0, done.stderr
         return done.stdout
 
     def principals(self):
         acls = json.loads(self.flotilla("acl", "list", "-o", "json"))
         return {each["principal"].removeprefix("User:") for each in acls} - {"*"}
+
+    def acls(self):
+        return {(each["permission"], each["principal"].removeprefix("User:"), each["operation"])
+                for each in json.loads(self.flotilla("acl", "list", "-o", "json")) if each["principal"] != "User:*"}
+
+    def users(self):
+        return {each["user"] for each in json.loads(self.flotilla("user", "list", "-o", "json"))} - {"client"}
 
     def may(self, name, password, *words):
         self.password_file.write_text(password)
@@ -66,14 +78,32 @@ class Releases:
         return done.returncode == 0
 
 
-@pytest.fixture
-def releases(tmp_path):
-    cluster = local_cluster.Cluster.make(tmp_path / "cluster", 1, 1, free_ports(), (), build_bin(), secure=True)
+def secure_releases(directory):
+    cluster = local_cluster.Cluster.make(directory / "cluster", 1, 1, free_ports(), (), build_bin(), secure=True)
     try:
         cluster.up()
-        yield Releases(cluster, tmp_path)
+        yield Releases(cluster, directory)
     finally:
         cluster.down()
+
+
+@pytest.fixture
+def releases(tmp_path):
+    yield from secure_releases(tmp_path)
+
+
+@pytest.fixture
+def standby(tmp_path):
+    (tmp_path / "west").mkdir()
+    yield from secure_releases(tmp_path / "west")
+
+
+@pytest.fixture
+def old_chart(tmp_path):
+    done = run("sh", "-ec", 'git -C "$1" archive fcaa5580 configs/helm/flotilla | tar -x -C "$2"', "sh", ROOT, tmp_path)
+    if done.returncode != 0:
+        pytest.skip("this checkout lacks the commit of 0.7.0")
+    return tmp_path / "configs/helm/flotilla"
 
 
 def test_a_release_revokes_what_it_drops_and_nothing_else(releases):
@@ -177,6 +207,86 @@ def test_a_release_that_changed_nothing_does_not_adopt_what_an_operator_has_made
     assert "auditor" in releases.flotilla("user", "list") and releases.principals() == {"intern"}
 
 
+def test_what_an_operator_has_made_stays_and_is_listed_when_a_release_drops_it(releases):
+    releases.passwords |= {"auditor": "made by hand", "partner": "from the chart"}
+    releases.flotilla("topic", "create", "ledger")
+    for name in ("auditor", "partner"):
+        releases.flotilla("user", "create", name, stdin="made by hand\n")
+        releases.flotilla("acl", "add", name, "--operation", "read", "--topic", "ledger")
+    releases.flotilla("acl", "add", "intern", "--deny", "--operation", "read", "--topic", "ledger")
+    declared = {"users": [user("auditor"), user("partner"), user("vendor")],
+                "acls": [reader("auditor"), reader("vendor"), DENY]}
+    releases.install(**declared)
+    releases.install(**declared)
+    assert releases.may("partner", "from the chart", "consume", "ledger")
+
+    output = releases.install()
+    assert releases.acls() == {("Allow", "auditor", "Read"), ("Allow", "partner", "Read"), ("Deny", "intern", "Read")}
+    assert releases.users() == {"auditor", "partner"}
+    assert releases.may("auditor", "made by hand", "consume", "ledger")
+    assert not releases.may("partner", "from the chart", "consume", "ledger")
+    for dropped in ("user auditor", "user partner", "'Allow User:auditor Read on Topic", "'Deny User:intern Read"):
+        assert f"? the files have dropped {dropped}" in output
+
+    # The chart has forgotten what it has removed.
+    releases.passwords["partner"] = "set again by hand"
+    releases.flotilla("user", "password", "partner", stdin="set again by hand\n")
+    releases.flotilla("user", "create", "vendor", stdin=releases.passwords["vendor"])
+    releases.flotilla("acl", "add", "vendor", "--operation", "read", "--topic", "ledger")
+    releases.install(**declared)
+    releases.install()
+    assert all(releases.may(name, releases.passwords[name], "consume", "ledger") for name in ("partner", "vendor"))
+
+
+def kill_before_command(number, counter):
+    """Shell code with which a hook kills itself before that command, counted from its first dry run."""
+    return (f'flotilla() {{ case "$*" in "apply --dry-run"*) touch {counter} ;; esac; '
+            f'[ ! -e {counter} ] || {{ echo >> {counter}; [ "$(wc -l < {counter})" != {number} ] || kill -9 $$; }}; '
+            'command flotilla "$@"; }\n')
+
+
+@pytest.mark.full
+@pytest.mark.timeout(1800)
+def test_a_rollback_undoes_exactly_what_a_hook_has_done_before_it_was_killed(releases, tmp_path):
+    releases.flotilla("topic", "create", "ledger")
+    releases.flotilla("user", "create", "vendor", stdin="made by hand\n")
+    releases.flotilla("acl", "add", "vendor", "--operation", "read", "--topic", "ledger")
+    releases.flotilla("acl", "add", "intern", "--deny", "--operation", "read", "--topic", "ledger")
+    good = {"acls": [reader("reports")]}
+    releases.install(**good)
+    before = releases.acls()
+    for number in itertools.count(2):
+        done = releases.attempt(prelude=kill_before_command(number, tmp_path / f"counter-{number}"),
+                                users=[user("billing"), user("vendor")],
+                                acls=[reader("billing"), reader("vendor"), DENY])
+        assert done.returncode in (0, -9), done.stderr
+        was_replaced = "user password vendor" in done.stdout
+        releases.install(hook="reprovision", **good)
+        assert (releases.acls(), releases.users()) == (before, {"vendor"}), number
+        assert not releases.may("vendor", releases.passwords["vendor"], "consume", "ledger"), number
+        assert releases.may("vendor", "made by hand", "consume", "ledger") != was_replaced, number
+        if done.returncode == 0:
+            break
+        releases.flotilla("user", "password", "vendor", stdin="made by hand\n")
+    assert number > 10
+
+
+def test_a_rollback_restores_the_values_of_its_release_or_fails(releases):
+    ledger = {"name": "ledger", "config": {"retention.ms": "3d"}}
+    good = {"topics": [ledger], "users": [user("billing")], "acls": [reader("billing")]}
+    bad = {"topics": [ledger], "users": [user("vendor")], "acls": [reader("vendor")]}
+    releases.install(**good)
+    releases.install(**bad)
+    releases.install(hook="reprovision", **good)
+    assert releases.principals() == releases.users() == {"billing"}
+    assert releases.may("billing", releases.passwords["billing"], "consume", "ledger")
+
+    releases.install(**bad | {"topics": [ledger | {"config": {"retention.ms": "7d"}}]})
+    done = releases.attempt(hook="reprovision", **good)
+    assert done.returncode == 1 and "accept: [retention.ms 7d to 3d]" in done.stderr
+    assert "status=pending-rollback" in done.stdout
+
+
 def test_a_release_revokes_and_denies_while_a_topic_is_being_migrated(releases, start_cluster):
     source = start_cluster(controllers=1, brokers=1)
     source.flotilla("topic", "create", "legacy.log", "--wait")
@@ -187,21 +297,19 @@ def test_a_release_revokes_and_denies_while_a_topic_is_being_migrated(releases, 
     assert releases.principals() == {"intern"}
 
 
-def test_a_standbys_release_fails_until_the_mirror_has_copied_a_new_password(releases, tmp_path):
-    cluster = local_cluster.Cluster.make(tmp_path / "west", 1, 1, free_ports(), (), build_bin(), secure=True)
-    (tmp_path / "pods").mkdir()
-    try:
-        cluster.up()
-        standby = Releases(cluster, tmp_path / "pods")
-        releases.install(users=[user("vendor")])
-        standby.flotilla("mirror", "create", "east", "--source-config", tmp_path / "cluster/client.properties",
-                         "--wait", "--timeout", "90s")
-        standby.install(users=[user("vendor")])
-        standby.passwords["vendor"] = "a new password"
-        done = standby.attempt(users=[user("vendor")])
-        assert done.returncode == 1 and "user vendor has another password than its secret" in done.stderr
-    finally:
-        cluster.down()
+def test_a_standbys_release_fails_until_the_mirror_has_copied_a_new_password(releases, standby, tmp_path):
+    releases.install(users=[user("vendor")], acls=[reader("vendor")])
+    standby.flotilla("mirror", "create", "east", "--source-config", tmp_path / "cluster/client.properties",
+                     "--wait", "--timeout", "90s")
+    standby.install(users=[user("vendor")], acls=[reader("vendor")])
+    standby.passwords["vendor"] = "a new password"
+    done = standby.attempt(users=[user("vendor")], acls=[reader("vendor")])
+    assert done.returncode == 1 and "user vendor has another password than its secret" in done.stderr
+
+    # The mirror has created them, and yet a release must be able to revoke them.
+    standby.flotilla("mirror", "failover", "east", "--yes")
+    standby.install()
+    assert "vendor" not in standby.principals() | standby.users()
 
 
 def helm_record(chart, status, **values):
@@ -212,11 +320,8 @@ def helm_record(chart, status, **values):
     return base64.b64encode(gzip.compress(text.translate({ord(c): f"\\u{ord(c):04x}" for c in "<>&"}).encode()))
 
 
-def test_the_access_that_the_chart_of_0_7_0_has_granted_is_revoked(releases, tmp_path):
-    done = run("sh", "-ec", 'git -C "$1" archive fcaa5580 configs/helm/flotilla | tar -x -C "$2"', "sh", ROOT, tmp_path)
-    if done.returncode != 0:
-        pytest.skip("this checkout lacks the commit of 0.7.0")
-    chart = tmp_path / "configs/helm/flotilla"
+def test_the_access_that_the_chart_of_0_7_0_has_granted_is_revoked(releases, old_chart):
+    chart = old_chart
     old = {"users": [user("billing"), user("vendor")],
            "acls": [reader("billing"), reader("vendor") | {"topics": ["a", "b"], "prefixed": True}, reader(ODD_NAME)]}
     releases.install(chart=chart, **old)
@@ -226,6 +331,18 @@ def test_the_access_that_the_chart_of_0_7_0_has_granted_is_revoked(releases, tmp
     releases.install(helm_records=records, users=[user("billing")], acls=[reader("billing")])
     assert releases.principals() == {"auditor", "billing"}
     assert "vendor" not in releases.flotilla("user", "list")
+    releases.install()
+    assert releases.principals() == {"auditor"} and not releases.users()
+
+
+def test_the_upgrade_after_a_rollback_to_the_chart_of_0_7_0_revokes_what_that_has_left(releases, old_chart):
+    old = {"users": [user("billing")], "acls": [reader("billing")]}
+    records = [helm_record(old_chart, "deployed", **old)]
+    releases.install(chart=old_chart, **old)
+    releases.install(helm_records=records, users=[user("vendor")], acls=[reader("vendor")])
+    releases.install(chart=old_chart, hook="grow", **old)
+    releases.install(helm_records=records, **old)
+    assert releases.principals() == releases.users() == {"billing"}
 
 
 def test_the_two_jobs_of_a_subchart_may_run_at_once_on_an_insecure_cluster(start_cluster, tmp_path):

@@ -1,6 +1,7 @@
 {{/*
 The start of a hook's Job, up to its pod's annotations. Takes (list $ NAME EVENTS WEIGHT).
 A failed Job stays for its log. An evicted pod is replaced, because every hook can run twice.
+The log of provisioning is always printed, because it lists the dropped access that stays.
 */}}
 {{- define "flotilla.hook" -}}
 {{- $ := first . -}}
@@ -12,7 +13,7 @@ metadata:
     helm.sh/hook: {{ index . 2 }}
     helm.sh/hook-weight: {{ index . 3 | quote }}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-    helm.sh/hook-output-log-policy: hook-failed
+    helm.sh/hook-output-log-policy: hook-failed{{ if hasPrefix "post-" (index . 2) }},hook-succeeded{{ end }}
 {{ include "flotilla.jobSpec" . }}
 {{- end }}
 

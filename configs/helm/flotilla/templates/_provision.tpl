@@ -1,12 +1,13 @@
 {{/*
 The hook provision makes the cluster match clusterFiles, topics, users and acls:
 
-1. Check the files and passwords with a dry run. A release that fails there changes nothing, and
-   must leave no record, or the next one would remove what an operator has made by hand.
-2. Append them to the topic __flotilla_chart, which records what releases have declared.
-3. Apply them, with the passwords.
-4. For each earlier record, remove what it has and this release lacks.
-5. Check that no difference and nothing of an earlier record is left, and only then drop those records.
+1. Check the files and passwords with a dry run, which lists the missing users and ACLs in `created`.
+2. Add the list of the last record in the topic __flotilla_chart. Reading it second ensures that it
+   has whatever a subchart's other Job has created before step 1.
+3. Append a record with that list and the files.
+4. Apply the files, with the passwords.
+5. For each record, remove what it has and this release lacks. Of users and ACLs, only the listed ones leave.
+6. Check that no difference is left. Only then replace the records with one whose list lacks what has left.
 
 After a failure the records stay, so the next release also removes what a failed one has added. They
 are in the cluster, because Argo CD and helm template tell a chart nothing about its earlier releases.
@@ -40,7 +41,7 @@ run "The list of topics" /dev/null topic list --output json > topics
 {{- if include "flotilla.namesGroup" . }}
 {{ include "flotilla.awaitGroups" . }}
 {{- end }}
-converge apply --dry-run --set-passwords "$@" > /dev/null
+converge apply --dry-run --set-passwords ${old_release-} "$@" > /dev/null
 {{- $authorization := get (include "flotilla.config" (list $ "controller") | fromYaml) "authorization" | toString }}
 {{- if and $f.secure (not (has $authorization (list "off" "false"))) }}
 # A client that may write to every topic could otherwise have a Deny removed.
@@ -49,18 +50,18 @@ run "The ACL of $history" /dev/null acl add '*' --deny --operation all --topic $
 run "The topic $history" /dev/null topic create $history --if-not-exists --partitions 1 \
     --config cleanup.policy=delete --config retention.ms=-1 --config retention.bytes=-1 > /dev/null
 run "The topic $history" /dev/null consume $history --from beginning > stored
-pack "$@" > record
-tail -n 1 stored | cmp -s - record || run "The topic $history" record produce $history > /dev/null
-grep -vxFf record stored >> records || true
+[ ! -s stored ] || unpack "$(tail -n 1 stored | cut -d ' ' -f 1)" >> created
+append_record "$@"
+cut -d ' ' -f 2- stored record | sort -u >> records
 
 converge apply --set-passwords "$@"
 converge_records apply "$@"
 # A Deny of one record stays until the Allows of the others have left.
-[ "$(wc -l < records)" -le 1 ] || converge_records apply "$@"
+[ "$(wc -l < records)" -le 2 ] || converge_records apply "$@"
 converge_records diff --check "$@" > /dev/null
-[ -s records ] || converge diff --check "$@" > /dev/null
 # Only apply reads the passwords, and so can tell whether a standby has copied them.
 converge apply --dry-run --set-passwords --check "$@" > /dev/null
+append_record "$@"
 run "The topic $history" /dev/null topic trim $history --to -1 > /dev/null
 {{- end }}
 
@@ -75,7 +76,11 @@ pack() {
 unpack() {
     printf '%s\n' "$1" | base64 -d | gunzip || fail "The topic $history has a record that the chart did not write."
 }
-# Runs the command once for each earlier record, with that record's files as --previous.
+append_record() {
+    pack created "$@" > record
+    run "The topic $history" record produce $history > /dev/null
+}
+# Runs the command once for each record, with that record's files as --previous.
 converge_records() {
     while read -r files; do
         previous= n=0
@@ -91,7 +96,7 @@ converge() {
     failures=0
     for _ in $(seq 100); do
         status=0
-        flotilla "$@" < /dev/null > log 2>&1 || status=$?
+        flotilla "$@" --created created < /dev/null > log 2>&1 || status=$?
         [ "$status" = 0 ] || [ "$status" = 3 ] || failures=$((failures + 1))
         limit=3
         ! grep -q '^x .*left to mirror' log || limit=20 # it copies the primary's changes every 30 s
@@ -150,7 +155,8 @@ done
 
 {{/*
 The charts up to 0.7.0 kept no record, but Helm has stored their hook's script. If such a release is
-the deployed one, this turns the script's commands for users and ACLs into a record.
+the deployed one, this turns the script's commands for users and ACLs into a record. All of
+those count as created, because nothing tells which existed before.
 */}}
 {{- define "flotilla.readScriptOfHelmRelease" -}}
 describe_command() { # VALUE INPUT GROUP COMMAND OPTION... -- NAME
@@ -182,6 +188,7 @@ for release in /etc/flotilla/releases/v*; do
     echo users: > old-users.yaml
     (password=unused && echo acls: && . ./old-commands) > old.yaml
     pack old-users.yaml old.yaml >> records
+    old_release="--previous old-users.yaml --previous old.yaml"
 done
 {{- end }}
 

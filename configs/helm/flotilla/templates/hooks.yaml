@@ -74,13 +74,12 @@ have the old one, so the files come from this pod's annotations.
       restartPolicy: Never
       enableServiceLinks: true
       {{- include "flotilla.toolsPod" (dict "root" $ "script" (include "flotilla.rollbackScript" $) "runsBeforeRelease" true) }}
-{{- /* An old revision's users and ACLs may have been revoked since, so a rollback only scales. */}}
 ---
-{{ include "flotilla.hook" (list $ "grow" "post-rollback" 1) }}
+{{ include "flotilla.hook" (list $ "reprovision" "post-rollback" 1) }}
     spec:
       restartPolicy: Never
       enableServiceLinks: false
-      {{- include "flotilla.toolsPod" (dict "root" $ "script" (print (include "flotilla.rollbackAdvice" $) "\n" (include "flotilla.growScript" $))) }}
+      {{- include "flotilla.toolsPod" (dict "root" $ "script" (print (include "flotilla.rollbackAdvice" $) "\n" (include "flotilla.provisionScript" $)) "provisions" true) }}
 {{- $provisionPod := include "flotilla.toolsPod" (dict "root" $ "script" (include "flotilla.provisionScript" $) "provisions" true) }}
 ---
 {{ include "flotilla.hook" (list $ "provision" "post-install,post-upgrade" 1) }}

@@ -6,8 +6,9 @@
  * 4. For apply, run the steps, unless the plan has an error or an unknown. */
 #include "common/base/assert.h"
 #include "controller/cli/commands/cluster_file/compare.h"
-#include "controller/cli/commands/cluster_file/copied_passwords.h"
+#include "controller/cli/commands/cluster_file/created_list.h"
 #include "controller/cli/commands/cluster_file/file_reader.h"
+#include "controller/cli/commands/cluster_file/live_passwords.h"
 #include "controller/cli/commands/cluster_file/plan_outcome.h"
 #include "controller/cli/commands/cluster_file/plan_run.h"
 #include "controller/cli/commands/cluster_file/plan_view.h"
@@ -17,6 +18,7 @@ struct session {
     struct declarations files, previous;
     struct live_cluster live;
     struct plan plan;
+    json_t *created; /* as it was read; may be NULL */
 };
 
 static int read_files(struct cli *cli, struct session *s)
@@ -33,7 +35,8 @@ static int read_files(struct cli *cli, struct session *s)
                                               &err) != STATUS_OK))
         return cli_fail(cli, CLI_USAGE, "%s", err.text);
     declarations_add_dropped(&s->files, &s->previous);
-    return CLI_DONE;
+    const char *created = args_text(args, "created", NULL);
+    return created != NULL ? created_list_read(cli, created, &s->created) : CLI_DONE;
 }
 
 static void report(struct cli *cli, const struct plan *plan, enum remark_kind kind,
@@ -60,6 +63,16 @@ static int probe_authorizer(struct cli *cli, struct session *s)
     return failed;
 }
 
+/* A standby cannot set the password of a copy, and --created must know whether one is replaced. */
+static int read_passwords(struct cli *cli, struct session *s, enum plan_purpose purpose)
+{
+    bool sets = purpose == PLAN_TO_APPLY && args_has(cli->args, "set-passwords");
+    if (!args_has(cli->args, "created") && !(sets && s->live.mirrors.n > 0)) return CLI_DONE;
+    return live_passwords_read(cli,
+                               (struct live_scope){ .files = &s->files, .previous = &s->previous },
+                               sets ? LIVE_PASSWORDS_COMPARED : LIVE_PASSWORDS_STAMPED, &s->live);
+}
+
 /* Steps 1 to 3, without reading the files and printing the plan. */
 static int make_plan(struct cli *cli, struct session *s, enum plan_purpose purpose)
 {
@@ -72,6 +85,7 @@ static int make_plan(struct cli *cli, struct session *s, enum plan_purpose purpo
         live_cluster_read(cli, (struct live_scope){ .files = &s->files, .previous = &s->previous },
                           &s->live);
     if (failed == CLI_DONE) failed = probe_authorizer(cli, s);
+    if (failed == CLI_DONE) failed = read_passwords(cli, s, purpose);
     if (failed == CLI_DONE) failed = plan_check_schemas(cli, &s->files, &s->plan, &schema_checks);
     if (failed == CLI_DONE)
         compare_cluster(&(struct compare_input){ .groups = cli->args->groups,
@@ -84,7 +98,9 @@ static int make_plan(struct cli *cli, struct session *s, enum plan_purpose purpo
                                                      args_has(cli->args, "set-passwords"),
                                                  .is_review = purpose == PLAN_TO_SHOW,
                                                  .deletes_users =
-                                                     args_has(cli->args, "delete-users") },
+                                                     args_has(cli->args, "delete-users"),
+                                                 .lists_created = args_has(cli->args, "created"),
+                                                 .created = s->created },
                         &s->plan);
     json_decref(schema_checks);
     if (failed != CLI_DONE) return failed;
@@ -96,8 +112,6 @@ static int make_plan(struct cli *cli, struct session *s, enum plan_purpose purpo
     failed = s->live.restore == NULL ? plan_check(cli, &s->plan, purpose) : CLI_DONE;
     if (failed == CLI_DONE && s->plan.remarks[REMARK_ERROR].n == 0)
         plan_outcome_check(cli, &s->files, &s->plan);
-    if (failed == CLI_DONE && purpose == PLAN_TO_APPLY && args_has(cli->args, "set-passwords"))
-        failed = copied_passwords_compare(cli, &s->files, &s->live, &s->plan);
     plan_list_spent_accepts(&s->plan, &s->files);
     return failed;
 }
@@ -142,6 +156,17 @@ static int judge(struct cli *cli, const struct plan *plan)
     return CLI_DONE;
 }
 
+static int apply_and_list(struct cli *cli, struct plan *plan)
+{
+    const char *path = args_text(cli->args, "created", NULL), *key;
+    int failed = path != NULL ? created_list_write(cli, path, plan->created) : CLI_DONE;
+    if (failed == CLI_DONE) failed = plan_apply(cli, plan);
+    if (failed != CLI_DONE || path == NULL || !plan->has_begun) return failed;
+    json_t *unused;
+    json_object_foreach(plan->uncreated, key, unused) json_object_del(plan->created, key);
+    return created_list_write(cli, path, plan->created);
+}
+
 static int apply(struct cli *cli, struct plan *plan)
 {
     if (plan->remarks[REMARK_ERROR].n > 0)
@@ -152,7 +177,7 @@ static int apply(struct cli *cli, struct plan *plan)
         return cli_fail(cli, CLI_FAILED, "nothing was changed, because the plan may be incomplete");
     }
     report(cli, plan, REMARK_MISMATCH, "warning: ");
-    int failed = plan_apply(cli, plan);
+    int failed = apply_and_list(cli, plan);
     size_t done_n = 0;
     for (size_t i = 0; i < plan->steps.n; i++) done_n += plan->steps.at[i].is_done;
     if (failed == CLI_DONE && (cli->is_json || done_n == 0)) return CLI_DONE;
@@ -171,7 +196,7 @@ static int apply(struct cli *cli, struct plan *plan)
 
 static int run(struct cli *cli, enum plan_purpose purpose)
 {
-    struct session s;
+    struct session s = { .created = NULL };
     declarations_init(&s.files);
     declarations_init(&s.previous);
     live_cluster_init(&s.live);
@@ -188,6 +213,7 @@ static int run(struct cli *cli, enum plan_purpose purpose)
         int shown = cli->is_json ? cli_show(cli, plan_view_tree(&s.plan), NULL) : CLI_DONE;
         if (result == CLI_DONE) result = shown;
     }
+    json_decref(s.created);
     plan_close(&s.plan);
     live_cluster_close(&s.live);
     declarations_close(&s.previous);

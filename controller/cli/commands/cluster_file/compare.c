@@ -1,5 +1,6 @@
 #include "common/base/assert.h"
 #include "controller/cli/commands/cluster_file/compare_impl.h"
+#include "controller/cli/commands/cluster_file/created_list.h"
 #include "controller/cli/commands/cluster_file/inner_call.h"
 #include "proto/mirror_selection.h"
 
@@ -87,6 +88,21 @@ void comparer_note_dropped(struct comparer *c, const struct declaration *d, cons
     plan_remark(c->plan, REMARK_MISMATCH, d->place,
                 "the files have dropped %s of %s, which stays in force because %s", what,
                 comparer_title(c, d), reason);
+}
+
+bool comparer_claim(struct comparer *c, const char *kind, const char *name, bool is_theirs,
+                    bool was_declared)
+{
+    if (!c->in->lists_created) return true;
+    const char *key = created_list_key(c->plan, kind, name);
+    is_theirs |= c->in->created != NULL ? table_has(c->in->created, key) : was_declared;
+    if (is_theirs) table_put(c->plan->created, key, "");
+    return is_theirs;
+}
+
+void comparer_unclaim(struct comparer *c, const char *kind, const char *name)
+{
+    table_put(c->plan->uncreated, created_list_key(c->plan, kind, name), "");
 }
 
 void comparer_note_owner(struct comparer *c, struct plan_step *step, const char *source,
@@ -196,6 +212,10 @@ void compare_cluster(const struct compare_input *in, struct plan *out)
         list_undeclared(&c);
         compare_withhold_steps(&c);
         plan_sort(out);
+        /* What cannot be seen may still exist. */
+        if (!in->live->has_authorizer || in->live->unlisted[DECLARED_ACL] != NULL ||
+            in->live->unlisted[DECLARED_USER] != NULL)
+            json_object_update_missing(out->created, in->created);
     }
     json_decref(c.withheld);
     free(c.args);

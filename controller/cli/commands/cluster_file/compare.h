@@ -21,6 +21,10 @@ struct compare_input {
     bool prunes, sets_passwords;
     bool is_review;     /* another user may apply the plan */
     bool deletes_users; /* that only the previous files have */
+    /* With this, only the users and ACLs in `created` are removed because the previous files have them.
+     * See created_list.h. A NULL list has all of those. */
+    bool lists_created;
+    json_t *created;
 };
 
 /* `out` is initialized and empty. */

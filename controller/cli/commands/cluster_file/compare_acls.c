@@ -18,7 +18,8 @@ typedef ARRAY_OF(struct acl_binding) binding_list;
 struct acl_comparer {
     struct comparer *c;
     json_t *wanted, *absent, *previous, *live; /* sets of bindings */
-    json_t *copies;                      /* from bindings to the mirrors that have copied them */
+    json_t *found;  /* that the previous files declare, but have not created; not in `previous` */
+    json_t *copies; /* from bindings to the mirrors that have copied them */
     json_t *administrators, *inspectors; /* principals; see note_operator */
     live_names topics, groups;           /* that the files declare, in order */
     json_t *principals;                  /* that the files name, or whose owned ACLs they lack */
@@ -201,6 +202,7 @@ static bool is_missing(struct acl_comparer *a, const struct declaration *d,
         plan_remark(a->c->plan, REMARK_ERROR, d->place, "'%s' is also declared as absent",
                     rule_of(a, acl));
     if (a->c->in->live->unlisted[DECLARED_ACL] != NULL || table_has(a->live, key)) return false;
+    if (a->c->in->lists_created) comparer_claim(a->c, "acl", rule_of(a, acl), true, false);
     if (declared_find(&d->options, "force") == NULL && locks_caller_out(a, acl))
         plan_remark(
             a->c->plan, REMARK_ERROR, d->place,
@@ -419,6 +421,7 @@ struct acl_extras {
 static bool try_removal(struct acl_comparer *a, const struct acl_binding *acl, struct acl_extras *x)
 {
     const char *mirror = tree_text(a->copies, key_of(a, acl));
+    if (mirror == NULL && a->c->in->lists_created) comparer_unclaim(a->c, "acl", rule_of(a, acl));
     if (mirror == NULL)
         ARRAY_APPEND(&x->removed, *acl);
     else
@@ -434,6 +437,13 @@ static bool sort_extra(struct acl_comparer *a, const struct acl_binding *acl, st
     const char *key = key_of(a, acl);
     bool was_declared = table_has(a->previous, key);
     if (table_has(a->absent, key)) return try_removal(a, acl, x);
+    if (table_has(a->found, key) && (is_deny(acl) || !a->c->in->prunes || !owns_resource(a, acl))) {
+        plan_remark(a->c->plan, REMARK_EXTRA, NO_PLACE,
+                    "the files have dropped '%s', which stays because they did not create it. To "
+                    "remove it, declare it with absent: true",
+                    rule_of(a, acl));
+        return false;
+    }
     if (!was_declared && !owns_resource(a, acl)) {
         if (!is_deny(acl)) ARRAY_APPEND(&x->foreign, *acl);
         return false;
@@ -473,11 +483,26 @@ static void drop_deny(struct acl_comparer *a, const struct acl_binding *deny, st
     try_removal(a, deny, x);
 }
 
+/* A copy comes from the same files on the primary, or from its operator. A standby cannot tell which, and
+ * must be able to revoke access after a failover. So a declared copy counts as created, unless it is a Deny. */
+static void sort_by_creator(struct acl_comparer *a, const struct acl_binding *acl)
+{
+    const char *key = key_of(a, acl);
+    bool was_declared = table_has(a->previous, key);
+    bool is_copy = !is_deny(acl) && table_has(a->copies, key) && table_has(a->wanted, key);
+    if (comparer_claim(a->c, "acl", rule_of(a, acl), is_copy, was_declared) || !was_declared)
+        return;
+    json_object_del(a->previous, key);
+    table_put(a->found, key, "");
+}
+
 static void remove_extras(struct acl_comparer *a)
 {
     const struct live_cluster *live = a->c->in->live;
     struct acl_extras x = { 0 };
     json_t *keepers = json_object();
+    for (size_t i = 0; a->c->in->lists_created && i < live->acls.n; i++)
+        sort_by_creator(a, &live->acls.at[i]);
     for (size_t i = 0; i < live->acls.n; i++) note_operator(a, &live->acls.at[i]);
     for (size_t i = 0; i < live->acls.n; i++) {
         const struct acl_binding *acl = &live->acls.at[i];
@@ -526,8 +551,8 @@ void compare_acls(struct comparer *c)
     const struct declarations *files = c->in->files;
     const char *unlisted = c->in->live->unlisted[DECLARED_ACL];
     struct acl_comparer a = { .c = c };
-    json_t **tables[] = { &a.wanted, &a.absent,     &a.previous,       &a.live,
-                          &a.copies, &a.principals, &a.administrators, &a.inspectors };
+    json_t **tables[] = { &a.wanted,     &a.absent,         &a.previous,   &a.live, &a.copies,
+                          &a.principals, &a.administrators, &a.inspectors, &a.found };
     for (size_t i = 0; i < sizeof tables / sizeof *tables; i++) *tables[i] = json_object();
     read_sides(&a);
     for (size_t i = 0; i < files->of[DECLARED_ACL].n; i++) {

@@ -54,6 +54,12 @@ const struct declaration *comparer_previous(const struct comparer *c, const stru
  * spare something from --prune apply only to what no file has declared. */
 void comparer_note_dropped(struct comparer *c, const struct declaration *d, const char *what,
                            const char *reason);
+/* Whether the files have created the user or ACL, which then is on the plan's list. `is_theirs` says so
+ * of one that the list may lack, and `was_declared` counts if there is no list yet. */
+bool comparer_claim(struct comparer *c, const char *kind, const char *name, bool is_theirs,
+                    bool was_declared);
+/* For an entry of that list whose object a step removes. */
+void comparer_unclaim(struct comparer *c, const char *kind, const char *name);
 /* For a step that makes its caller the owner of a path along which brokers copy records. */
 void comparer_note_owner(struct comparer *c, struct plan_step *step, const char *source,
                          const char *destination);
@@ -78,6 +84,7 @@ void comparer_await_target(struct comparer *c, const struct declaration *d,
                            enum declaration_kind kind, const char *name);
 void comparer_withhold_with(struct comparer *c, const struct declaration *d,
                             const struct declaration *parent);
+bool comparer_is_withheld(const struct comparer *c, const struct declaration *d);
 /* Whether this cluster decides the setting of a topic also while a mirror writes that. */
 bool comparer_is_local_setting(const char *name);
 /* After all other parts. It turns the withheld steps into mismatches. */

@@ -67,6 +67,11 @@ void comparer_withhold_with(struct comparer *c, const struct declaration *d,
     withhold(c, d, reason_of(c, parent));
 }
 
+bool comparer_is_withheld(const struct comparer *c, const struct declaration *d)
+{
+    return reason_of(c, d) != NULL;
+}
+
 /* A mirror also copies validation and the topic's own choice of tiering, if this cluster can have them. */
 bool comparer_is_local_setting(const char *name)
 {

@@ -3,6 +3,9 @@
 #include "common/security/access_rows.h"
 #include "common/security/principal.h"
 #include "controller/cli/commands/cluster_file/compare_impl.h"
+#include "controller/cli/commands/cluster_file/created_list.h"
+#include "controller/cli/commands/cluster_file/file_reader.h"
+#include "controller/cli/commands/cluster_file/live_passwords.h"
 #include "controller/cli/commands/security/quota_commands.h"
 
 /* ---- users ---- */
@@ -23,6 +26,33 @@ static bool is_callers_name(const struct comparer *c, const char *user)
     return slice_take_prefix(&caller, "User:") && slice_equal_text(caller, user);
 }
 
+static bool has_secret_in(const struct declarations *files, const char *name)
+{
+    const struct declaration *d = declarations_find(files, DECLARED_USER, name);
+    return d != NULL && cluster_file_password_source(d, &(struct err){ 0 }) != NULL;
+}
+
+/* A declared copy counts as created, as in compare_acls.c. */
+static bool is_created(struct comparer *c, const struct declaration *live)
+{
+    bool is_copy = declared_find(&live->options, "mirror") != NULL;
+    return comparer_claim(c, "user", live->name, is_copy && has_secret_in(c->in->files, live->name),
+                          has_secret_in(c->in->previous, live->name));
+}
+
+/* The stamp of the user's own password, if the files have set out to replace that. Otherwise NULL. */
+static const char *stamp_as_found(struct comparer *c, const struct declaration *live)
+{
+    return tree_text(c->in->created, created_list_key(c->plan, "password", live->name));
+}
+
+static void note_found_password(struct comparer *c, const struct declaration *live)
+{
+    const char *stamp = stamp_as_found(c, live);
+    table_put(c->plan->created, created_list_key(c->plan, "password", live->name),
+              stamp != NULL ? stamp : declared_text(&live->options, LIVE_PASSWORD_STAMP, ""));
+}
+
 static void compare_user(struct comparer *c, const struct declaration *d)
 {
     const struct declaration *live;
@@ -34,10 +64,22 @@ static void compare_user(struct comparer *c, const struct declaration *d)
     }
     if (!comparer_find_live(c, d, &live)) return;
     const char *secret = secret_of(c, d);
-    bool is_copy = live != NULL && declared_find(&live->options, "mirror") != NULL;
-    if (live != NULL && (secret == NULL || !c->in->sets_passwords || is_copy)) {
+    const char *mirror = live != NULL ? declared_text(&live->options, "mirror", NULL) : NULL;
+    struct slice is_secret = slice_of_text(
+        live != NULL ? declared_text(&live->options, LIVE_PASSWORD_IS_SECRET, NULL) : NULL);
+    if (mirror != NULL && slice_equal_text(is_secret, "false"))
+        plan_remark(c->plan, REMARK_MISMATCH, d->place,
+                    "user %s has another password than its secret, and is left to mirror %s",
+                    d->name, mirror);
+    if (live != NULL && (secret == NULL || !c->in->sets_passwords || mirror != NULL)) {
         c->plan->leaves_passwords = true;
         return;
+    }
+    if (live == NULL) {
+        comparer_claim(c, "user", d->name, true, false);
+    } else if (!is_created(c, live)) {
+        if (slice_equal_text(is_secret, "true")) return; /* the password remains its own */
+        note_found_password(c, live);
     }
     bool is_caller = live != NULL && is_callers_name(c, d->name);
     struct draft line = comparer_draft(c, "user", live != NULL ? "password" : "create", d->name);
@@ -47,33 +89,74 @@ static void compare_user(struct comparer *c, const struct declaration *d)
         ->comment = secret != NULL ? secret : "it needs password-env or password-file";
 }
 
+/* False also if the run that was to replace it has failed before that step. */
+static bool has_replaced_password(struct comparer *c, const struct declaration *live)
+{
+    const char *found = stamp_as_found(c, live);
+    const char *stamp = declared_text(&live->options, LIVE_PASSWORD_STAMP, NULL);
+    return found != NULL && (stamp == NULL || strcmp(found, stamp) != 0);
+}
+
+/* The files revoke what they have granted. A user that they found stays with its access keys, but its
+ * old password is gone, so a random one takes the place of theirs. */
+static void revoke_password(struct comparer *c, const struct declaration *previous, bool deletes)
+{
+    struct draft line = comparer_draft(c, "user", deletes ? "delete" : "password", previous->name);
+    struct plan_step *step = draft_to_step(&line, previous, PHASE_REMOVE_ALLOWS, STEP_REMOVES);
+    step->is_accepted = true;
+    if (!comparer_is_withheld(c, previous))
+        comparer_unclaim(c, deletes ? "user" : "password", previous->name);
+    if (deletes) return;
+    step->comment = "with a random password on standard input";
+    plan_remark(c->plan, REMARK_EXTRA, NO_PLACE,
+                "the files have dropped user %s, which stays because they did not create it. It "
+                "loses the password that they gave it, so set one with flotilla user password",
+                previous->name);
+}
+
 /* A user without a secret was only named by the previous files, and not created. */
 static void drop_user(struct comparer *c, const struct declaration *previous)
 {
-    const struct declaration *live;
-    const struct declaration *present =
-        declarations_find(c->in->files, DECLARED_USER, previous->name);
-    if ((present != NULL && secret_of(c, present) != NULL) || secret_of(c, previous) == NULL ||
-        live_cluster_find(c->in->live, DECLARED_USER, previous->name).state == LIVE_ABSENT ||
-        (present == NULL && !comparer_find_live(c, previous, &live)))
+    const char *name = previous->name;
+    const struct declaration *present = declarations_find(c->in->files, DECLARED_USER, name);
+    struct live_object has = live_cluster_find(c->in->live, DECLARED_USER, name);
+    const struct declaration *live = has.declaration;
+    if (has_secret_in(c->in->files, name) || !has_secret_in(c->in->previous, name) ||
+        has.state == LIVE_ABSENT || (present == NULL && !comparer_find_live(c, previous, &live)))
         return;
-    if (present != NULL) {
+    bool deletes = live == NULL || is_created(c, live);
+    if (!deletes && !has_replaced_password(c, live)) {
+        comparer_unclaim(c, "password", name);
+        plan_remark(
+            c->plan, REMARK_EXTRA, NO_PLACE,
+            "the files have dropped user %s, which stays with its password because they did "
+            "not create it. To remove it, run flotilla user delete",
+            name);
+    } else if (present != NULL) {
         comparer_note_dropped(c, present, "the password",
-                              "they still name the user. Remove the user from them, which deletes "
-                              "it and keeps its ACLs, or declare a password");
+                              deletes
+                                  ? "they still name the user. Remove the user from them, which "
+                                    "deletes it and keeps its ACLs, or declare a password"
+                                  : "they still name the user. Remove the user from them, or "
+                                    "declare a password");
     } else if (!c->in->deletes_users) {
         comparer_note_dropped(c, previous, "the password",
-                              "deleting the user needs --delete-users");
-    } else if (is_callers_name(c, previous->name)) {
+                              deletes ? "deleting the user needs --delete-users"
+                                      : "revoking it needs --delete-users");
+    } else if (is_callers_name(c, name)) {
         comparer_note_dropped(c, previous, "the password", "you are logged in as that user");
     } else {
-        struct draft line = comparer_draft(c, "user", "delete", previous->name);
-        draft_to_step(&line, previous, PHASE_REMOVE_ALLOWS, STEP_REMOVES)->is_accepted = true;
+        revoke_password(c, previous, deletes);
     }
 }
 
 void compare_users(struct comparer *c)
 {
+    const struct declarations *live = &c->in->live->set;
+    for (size_t i = 0; i < live->of[DECLARED_USER].n; i++) { /* what exists stays on the list */
+        const struct declaration *user = live->of[DECLARED_USER].at[i];
+        if (!is_created(c, user) && stamp_as_found(c, user) != NULL) note_found_password(c, user);
+    }
     for (size_t i = 0; i < c->in->previous->of[DECLARED_USER].n; i++)
         drop_user(c, c->in->previous->of[DECLARED_USER].at[i]);
     for (size_t i = 0; i < c->in->files->of[DECLARED_USER].n; i++)

@@ -8,7 +8,7 @@
 
 void plan_init(struct plan *plan)
 {
-    *plan = (struct plan){ 0 };
+    *plan = (struct plan){ .created = json_object(), .uncreated = json_object() };
     arena_init(&plan->arena, SIZE_MAX / 2);
 }
 
@@ -20,6 +20,8 @@ void plan_close(struct plan *plan)
     }
     ARRAY_FREE(&plan->steps);
     for (size_t kind = 0; kind < REMARK_KINDS_N; kind++) ARRAY_FREE(&plan->remarks[kind]);
+    json_decref(plan->created);
+    json_decref(plan->uncreated);
     arena_close(&plan->arena);
 }
 

@@ -90,6 +90,8 @@ struct plan {
     size_t unchecked_n;    /* steps whose dry run the caller may not make */
     bool has_begun;        /* steps may have run */
     bool may_be_outdated;  /* a dry run has found an object that the plan would create */
+    /* Only with --created: its list before the first step, and the entries that the steps remove. */
+    json_t *created, *uncreated;
     struct arena arena;
 };
 

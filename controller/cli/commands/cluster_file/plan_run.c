@@ -1,6 +1,7 @@
 #include "controller/cli/commands/cluster_file/plan_run.h"
 
 #include "common/base/assert.h"
+#include "common/base/hex.h"
 #include "common/base/text.h"
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/topic_set.h"
@@ -328,6 +329,15 @@ int plan_check_schemas(struct cli *cli, const struct declarations *files, struct
 
 /* ---- applying ---- */
 
+static void make_random_password(struct cli *cli, struct user_password *out)
+{
+    uint8_t random[32];
+    env_random(cli->opts->env, random, sizeof random);
+    hex_encode(slice_of(random, sizeof random), out->text);
+    out->size_bytes = 2 * sizeof random;
+    explicit_bzero(random, sizeof random);
+}
+
 static int read_passwords(struct runner *r)
 {
     int failed = CLI_DONE;
@@ -337,8 +347,10 @@ static int read_passwords(struct runner *r)
         struct user_password *password = r->passwords[i] = calloc(1, sizeof *password);
         struct err err;
         ASSERT(password != NULL);
-        if (cluster_file_password(r->cli, step->object, password->text, sizeof password->text,
-                                  &err) == STATUS_OK)
+        if (step->action == STEP_REMOVES)
+            make_random_password(r->cli, password);
+        else if (cluster_file_password(r->cli, step->object, password->text, sizeof password->text,
+                                       &err) == STATUS_OK)
             password->size_bytes = strlen(password->text);
         else
             failed = cli_fail(r->cli, CLI_USAGE, "%s", err.text);

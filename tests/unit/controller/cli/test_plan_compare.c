@@ -8,8 +8,8 @@
 
 struct plan_case {
     const char *files, *live, *previous;
-    const struct acl_binding *acls;             /* of the cluster; the last has no resource type */
-    const char *schema_checks, *latest_schemas; /* JSON */
+    const struct acl_binding *acls; /* of the cluster; the last has no resource type */
+    const char *schema_checks, *latest_schemas, *created; /* JSON */
     const char *caller, *restore;
     struct describe_mirrors_mirror *mirror;
     const char *copied_user; /* by that mirror */
@@ -65,9 +65,11 @@ static char *plan_of_case(struct plan_case x)
     live.has_authorizer = x.has_authorizer;
     live.mirrors = (struct describe_mirrors_mirror_array){ .at = x.mirror, .n = x.mirror != NULL };
     json_t *checks = json_loads(x.schema_checks != NULL ? x.schema_checks : "{}", 0, NULL);
+    json_t *created = x.created != NULL ? json_loads(x.created, 0, NULL) : NULL;
     compare_cluster(&(struct compare_input){ command_groups, &files, &previous, &live, checks,
                                              x.prunes, x.sets_passwords,
-                                             .deletes_users = x.deletes_users },
+                                             .deletes_users = x.deletes_users,
+                                             .lists_created = created != NULL, .created = created },
                     &plan);
     for (size_t i = 0; i < plan.remarks[REMARK_ERROR].n; i++)
         text_add(&text, "%u: %s\n", plan.remarks[REMARK_ERROR].at[i].place.line,
@@ -84,6 +86,7 @@ static char *plan_of_case(struct plan_case x)
     if (text.n == 0) text_append(&text, shown, (size_t)(summary - shown));
     free(shown);
     json_decref(checks);
+    json_decref(created);
     plan_close(&plan);
     live_cluster_close(&live);
     declarations_close(&previous);
@@ -543,6 +546,29 @@ TEST(what_is_dropped_and_stays_in_force_is_a_mismatch)
         "? schema config s --reset  # needs --prune\n",
         .files = "schemas: {s: {}}", .previous = "schemas: {s: {compatibility: NONE}}",
         .live = "schemas: {s: {compatibility: NONE, normalize: true}}");
+}
+
+TEST(with_a_list_of_created_access_what_the_files_have_found_stays)
+{
+    EXPECT_PLAN(
+        "- user delete made\n"
+        "- user password taken  # with a random password on standard input\n"
+        "- acl delete User:made --topic t --operation read\n"
+        "? the files have dropped user found, which stays with its password because they did not "
+        "create it. To remove it, run flotilla user delete\n"
+        "? the files have dropped user taken, which stays because they did not create it. It loses "
+        "the password that they gave it, so set one with flotilla user password\n"
+        "? the files have dropped 'Deny User:eve Read on Topic literal:t from *', which stays because "
+        "they did not create it. To remove it, declare it with absent: true\n",
+        .files = "{}", .live = "users: {made: {}, found: {}, taken: {}}",
+        .previous = "users: {made: &p {password-env: P}, found: *p, taken: *p}\n"
+                    "acls: [{principal: made, operation: read, topic: t}, "
+                    "{principal: eve, deny: true, operation: read, topic: t}]",
+        .acls = PLAN_ACLS(PLAN_ACL(ALLOW, "User:made", READ, TOPIC, LITERAL, "t"),
+                          PLAN_ACL(DENY, "User:eve", READ, TOPIC, LITERAL, "t")),
+        .created = "{\"user made\": \"\", \"password taken\": \"1f\", "
+                   "\"acl Allow User:made Read on Topic literal:t from *\": \"\"}",
+        .deletes_users = true);
 }
 
 TEST(prune_deletes_only_the_quotas_of_the_files_users)
