@@ -122,6 +122,10 @@ static void take_failing_topic(const struct taking *x, const struct describe_mir
                                 text_of(x, t->detail));
     if (t->reason == MIRROR_REASON_DIVERGED || t->reason == MIRROR_REASON_TOMBSTONES_MISSED)
         advise_repair(x, t->name, "--recopy");
+    else if (t->reason == MIRROR_REASON_TOPIC_EXISTS && x->m->is_standby && !x->m->is_reverse)
+        /* The primary's pipeline may have created it here too, and an exclusion would leave it uncopied. */
+        mirror_inventory_advise(x->inv, REMEDY_KEEPS_DATA, "topic", "delete", text_of(x, t->name),
+                                "--if-empty", NULL);
     else if (t->reason == MIRROR_REASON_TOPIC_EXISTS)
         advise_exclusion(x, "--exclude-topic", t->name);
 }

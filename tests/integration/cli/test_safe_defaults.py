@@ -166,6 +166,15 @@ def test_a_file_needs_that_unit_too_and_an_export_has_it(cluster, tmp_path):
     cluster.flotilla("apply", path)
 
 
+def test_if_empty_deletes_nothing_if_a_topic_has_had_a_record(cluster):
+    create(cluster, "unused")
+    create(cluster, "used")
+    cluster.flotilla("produce", "used", stdin="a record\n")
+    done = cluster.run("topic", "delete", "unused", "used", "--if-empty")
+    assert done.returncode == 1 and "topic used has had records" in done.stderr
+    cluster.flotilla("topic", "delete", "unused", "--if-empty")
+
+
 def test_a_question_names_its_cluster(cluster):
     create(cluster, "doomed")
     with open_question(cluster, "topic delete doomed", 0) as screen:

@@ -4,11 +4,12 @@ import base64
 import gzip
 import itertools
 import json
+import shlex
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 import yaml
-from cluster import ROOT, build_bin, free_ports, local_cluster
+from cluster import ROOT, build_bin, eventually, free_ports, local_cluster
 from hosts.chart import Pod, has_helm, render, run, template
 
 pytestmark = pytest.mark.skipif(not has_helm(), reason="Helm is not installed")
@@ -310,6 +311,27 @@ def test_a_standbys_release_fails_until_the_mirror_has_copied_a_new_password(rel
     standby.flotilla("mirror", "failover", "east", "--yes")
     standby.install()
     assert "vendor" not in standby.principals() | standby.users()
+
+
+def test_the_printed_remedies_turn_a_cluster_with_the_primarys_values_into_its_standby(releases, standby, tmp_path):
+    def check():
+        return standby.run("mirror", "status", "east", "--check")
+
+    def follow_advice():
+        done = check()
+        if advice := done.stderr.partition("run: flotilla ")[2]:
+            assert "--exclude" not in advice
+            standby.run(*shlex.split(advice))
+        return done.returncode == 0
+
+    values = {"topics": [{"name": "ledger"}], "users": [user("vendor")], "acls": [reader("vendor")]}
+    releases.install(**values)
+    standby.install(**values)
+    releases.flotilla("produce", "ledger", stdin="a record\n")
+    standby.flotilla("mirror", "create", "east", "--source-config", tmp_path / "cluster/client.properties")
+    eventually("the check passes", follow_advice, 180, 1)
+    standby.install(**values)
+    assert standby.flotilla("consume", "ledger", "--from", "beginning") == "a record\n"
 
 
 def helm_record(chart, status, **values):
