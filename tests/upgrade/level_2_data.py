@@ -71,7 +71,7 @@ def _write_security(cluster: TestCluster) -> None:
 
 
 def _write_transactions(cluster: TestCluster) -> dict[str, int]:
-    _create(cluster, "ledger")
+    _create(cluster, "ledger --config remote.storage.enable=false")  # its open transaction would hold up the backups
     workload.ask_ok(cluster, "FindCoordinator", 3, key="finished", key_type=1)
     finished, unfinished = Producer(cluster, "finished"), Producer(cluster, "unfinished")
     errors = [

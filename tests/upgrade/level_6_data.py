@@ -157,9 +157,10 @@ def discard_messages(cluster: TestCluster) -> None:
 
 def checkpoint_one_broker(cluster: TestCluster) -> None:
     """That broker then has the data in its state files, and the others replay it from their logs."""
-    cluster["broker3"].stop()
-    cluster["broker3"].start()
-    cluster.wait_settled(PATIENCE_S)
+    for _ in range(2):  # a stop checkpoints only 64 small replicas
+        cluster["broker3"].stop()
+        cluster["broker3"].start()
+        cluster.wait_settled(PATIENCE_S)
 
 
 # ---- reading ----

@@ -78,10 +78,12 @@ def _wait_of(cluster: TestCluster, group: str) -> Any:
                       lambda: _ask(cluster, f"group describe {group}")["partitions"][0]["wait"], PATIENCE_S, 1)
 
 
-def renamed_copies(cluster: TestCluster) -> dict[str, list[str]]:
-    """The records of each renamed copy, by its original name."""
+def renamed_copies(cluster: TestCluster, prefix: str = "north") -> dict[str, list[str]]:
+    """The records of each renamed copy whose original name has that prefix, by that name."""
     names = [row["topic"] for row in _ask(cluster, "topic list") if row["topic"].startswith("__deleted.")]
-    return {name.split(".", 2)[2]: run(cluster, f"consume {name}") for name in names}
+    originals = {name.split(".", 2)[2]: name for name in names}
+    return {original: run(cluster, f"consume {name}") for original, name in originals.items()
+            if original.startswith(prefix)}
 
 
 def _await_left_over_user(cluster: TestCluster) -> None:
@@ -206,6 +208,7 @@ def write_groups(cluster: TestCluster) -> None:
 
 def switch_and_return(cluster: TestCluster, source: TestCluster) -> None:
     """The return keeps the copy of north.former, and renames the primary's north.withdrawn. Then erin is deleted."""
+    run(cluster, "mirror update north --no-source-registry")
     run(cluster, "mirror promote north --wait")
     run(cluster, "topic delete north.withdrawn --yes --wait")
     cluster.flotilla("mirror", "return", "north", "--to", source.controller_addresses, "--force", "--yes",

@@ -3,6 +3,7 @@
 import contextlib
 import fcntl
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -40,7 +41,9 @@ V0_6 = Release("0.6.0", "0e1c2e98", feature_level=6)
 V0_7 = Release("0.7.0", "fcaa5580", feature_level=7)
 V0_7_AT_LEVEL_6 = Release("0.7.0-level-6", V0_7.commit, feature_level=6, controllers=3)  # see killed_cluster.py
 RELEASES = (V0_7,)  # before this build, and still built for tests
-RECORDED = (V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7_AT_LEVEL_6, V0_7)
+# While this version ends in -dev, so does its directory in fixtures/. The release then needs a recording of its own.
+SOURCE_VERSION = re.findall(r'FLOTILLA_VERSION "(.*)"', (ROOT / "common/base/version.h").read_text())[0]
+RECORDED = (V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7_AT_LEVEL_6, V0_7, Release(SOURCE_VERSION, "", feature_level=8))
 PREVIOUS_LEVEL, NEWEST_LEVEL = 7, 8  # at which this build serves
 
 

@@ -24,6 +24,8 @@ import level_4_data
 import level_5_data
 import level_6_data
 import level_7_data
+import level_8_data
+import level_8_formats
 import workload
 from cluster import TestCluster, build_bin
 from release import Release, binaries
@@ -105,6 +107,7 @@ def observe(cluster: TestCluster, release: Release) -> dict[str, Any]:
         **(level_5_data.observe(cluster) if release.feature_level >= 5 else {}),
         **(level_6_data.observe(cluster) if release.feature_level >= 6 else {}),
         **(level_7_data.observe(cluster) if release.feature_level >= 7 else {}),
+        **(level_8_data.observe(cluster) if release.feature_level >= 8 else {}),
     }
 
 
@@ -132,10 +135,12 @@ def restore(directory: Path, release: Release, **options: Any) -> TestCluster:
     return cluster
 
 
-def restore_source(cluster: TestCluster) -> TestCluster:
+def restore_source(cluster: TestCluster, release: Release) -> TestCluster:
     """The source of a restored cluster's mirrors, with that cluster's clock. It is not started yet."""
     source = level_3_data.new_source(cluster.folder / level_7_data.SOURCE_DIRECTORY, None)
     source.environment = cluster.environment
+    if release.feature_level >= 8:
+        level_8_data.configure_source(source, cluster)
     return source
 
 
@@ -227,6 +232,8 @@ def record(directory: Path, release: Release) -> None:
         source = level_3_data.new_source(cluster.folder / level_7_data.SOURCE_DIRECTORY, binaries(release),
                                          MIRROR_SOURCE_PORT)
         source.environment = cluster.environment
+        if release.feature_level >= 8:
+            level_8_data.configure_source(source, cluster)
         with source:
             level_3_data.write(cluster, source)
             manifest |= level_4_data.write(cluster, source)
@@ -235,12 +242,19 @@ def record(directory: Path, release: Release) -> None:
             level_7_data.write_groups(cluster)
             manifest |= level_7_data.write(cluster, source)
             level_7_data.switch_and_return(cluster, source)
+            if release.feature_level >= 8:
+                level_8_data.write(cluster)
+                level_8_data.expire_job(cluster)
+                level_8_data.write_many_groups(cluster)
+                level_8_data.write_mirrors(cluster, source)
             manifest |= level_7_data.write_times(cluster)
         level_6_data.discard_messages(cluster)
         level_6_data.checkpoint_one_broker(cluster)
         level_3_data.move_archive_off_the_disk(cluster)
         manifest["observed"] = observe(cluster, release)
         manifest["journaled"] = level_2_data.crash_with_a_record_in_the_journal(cluster, attempts=5)
+    if release.feature_level >= 8:
+        level_8_formats.assert_all_stored(cluster.folder)
     store(release, cluster, manifest, *source.nodes.values())
 
 

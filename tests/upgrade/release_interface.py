@@ -27,6 +27,7 @@ import level_4_data
 import level_5_data
 import level_6_data
 import level_7_data
+import level_8_data
 import workload
 from cluster import HOST, ROOT, TestCluster, eventually
 from release import Release
@@ -34,6 +35,7 @@ from release import binaries as binaries_of
 from release_data import cluster_for
 from servers.builtin_registry import registry_of
 from servers.http_api import http_api_of
+from servers.sns_clients import queue_arn, topic_arn
 from wire import Connection
 
 SERVERS = ("flotilla-broker", "flotilla-controller")
@@ -141,6 +143,13 @@ def sqs_facts(cluster: TestCluster, action: str, request: dict[str, Any]) -> Fac
     response = level_5_data.sqs_response(cluster, action, **request)
     error = response.headers["x-amzn-query-error"]
     return {f"status {response.status}", f"error {error}", *json_facts(response.body)}
+
+
+def sns_facts(cluster: TestCluster, action: str, parameters: dict[str, str]) -> Facts:
+    status, document = level_8_data.sns_response(cluster, action, parameters)
+    named = {f"{node.tag.rpartition('}')[2]} {node.text}" for tag in ("key", "Code")
+             for node in document.iterfind(f".//{{*}}{tag}")}
+    return {f"status {status}", *named, *(node.tag.rpartition("}")[2] for node in document.iter())}
 
 
 def metric_facts(cluster: TestCluster, role: str) -> Facts:
@@ -433,6 +442,60 @@ LEVEL_7_SQS_REQUESTS: tuple[tuple[str, dict[str, Any]], ...] = (
     ("ReceiveMessage", {"QueueUrl": "tasks-ordered.fifo", "VisibilityTimeout": 0, "AttributeNames": ["All"]}),
     ("CreateQueue", {"QueueName": "plain", "Attributes": {"FifoQueue": "true"}}),
 )
+# Those of feature level 8 run on the data of level_8_data.py, and on CLUSTER_FILE.
+CLUSTER_FILE = """
+topics: {declared: {partitions: 2, config: {retention.ms: 3d}}}
+queues:
+  declared-jobs: {max-attempts: 3, dead-letters: declared-failed, subscriptions: {declared: {}}}
+  declared-failed: {}
+groups: {declared-*: {lag-limit: 30m}}
+acls: [{principal: alice, producer: true, topic: [declared]}]
+quotas: [{for-user: alice, producer_byte_rate: 10MiB}]
+"""
+LEVEL_8_READING_COMMANDS = (
+    "apply $DIR/declared.yaml --dry-run",
+    "diff $DIR/declared.yaml",
+    "export tasks-* chores alice",
+    "group describe tasks-fed.sqs-feed",
+    "queue delete-message tasks-fed 0-0 --state waiting --dry-run",
+    "queue describe tasks-fed",
+    "queue subscribe tasks-fed chores --dry-run",
+    "queue subscriptions",
+    "queue unsubscribe tasks-fed events --dry-run",
+    "topic describe events",
+    # Failures, for their exit codes.
+    "diff $DIR/declared.yaml --check",
+    "diff $DIR/spare-value.avsc",
+    "notify test",
+    "queue subscribe tasks-fed missing",
+    "topic undelete missing",
+)
+LEVEL_8_FINAL_COMMANDS = (
+    "apply $DIR/declared.yaml --wait",
+    "queue subscribe tasks-audited chores",
+    "queue unsubscribe tasks-fed events --drop-backlog --yes",
+    "queue delete-message tasks-fed 0-0 --state waiting --yes",
+    "topic undelete north.former",
+    "topic config chores --set flotilla.fenced.by=AAAAAAAAAAAAAAAAAAAAAg",
+    "mirror unfence --yes",
+)
+NEWS_ARN = topic_arn(level_8_data.NEWS)
+SNS_REQUESTS: tuple[tuple[str, dict[str, str]], ...] = (
+    ("CreateTopic", {"Name": "tasks-plain"}),
+    ("ListTopics", {}),
+    ("GetTopicAttributes", {"TopicArn": NEWS_ARN}),
+    ("GetTopicAttributes", {"TopicArn": topic_arn("tasks-missing")}),
+    ("SetTopicAttributes", {"TopicArn": NEWS_ARN, "AttributeName": "DisplayName", "AttributeValue": "Press"}),
+    ("Subscribe", {"TopicArn": NEWS_ARN, "Protocol": "sqs", "Endpoint": queue_arn(level_8_data.LETTERS)}),
+    ("Subscribe", {"TopicArn": NEWS_ARN, "Protocol": "sms", "Endpoint": "0"}),
+    ("ListSubscriptions", {}),
+    ("ListSubscriptionsByTopic", {"TopicArn": NEWS_ARN}),
+    ("ListTagsForResource", {"ResourceArn": NEWS_ARN}),
+    ("Publish", {"TopicArn": NEWS_ARN, "Message": "a", "MessageGroupId": "a"}),
+    ("PublishBatch", {"TopicArn": topic_arn("tasks-plain"), "PublishBatchRequestEntries.member.1.Id": "a",
+                      "PublishBatchRequestEntries.member.1.Message": "a"}),
+    ("DeleteTopic", {"TopicArn": topic_arn("tasks-plain")}),
+)
 REST_ROUTES = (
     ("GET", "/topics"),
     ("POST", "/topics/renders"),
@@ -536,6 +599,14 @@ def probes(cluster: TestCluster) -> Iterator[tuple[str, Callable[[], Facts]]]:
     yield "REST POST of a duplicate", lambda: set(json_facts(level_7_data.post_receipt(cluster)))
     for action, request in LEVEL_7_SQS_REQUESTS:
         yield f"SQS {action} {json.dumps(request)}", functools.partial(sqs_facts, cluster, action, request)
+    if cluster.ask("cluster", "upgrade")["feature_level"] >= 8:
+        level_8_data.write(cluster)
+        (cluster.folder / "declared.yaml").write_text(CLUSTER_FILE)
+        yield from map(repeatable, LEVEL_8_READING_COMMANDS)
+        yield from map(once, LEVEL_8_FINAL_COMMANDS)
+        for action, parameters in SNS_REQUESTS:
+            yield f"SNS {action} {json.dumps(parameters)}", functools.partial(sns_facts, cluster, action, parameters)
+        yield "registry /flotilla/deleted-subjects", lambda: registry_facts(cluster, "/flotilla/deleted-subjects")
     yield "environment of flotilla", lambda: environment_facts(cluster)
     yield "topic settings", lambda: topic_config_facts(cluster)
     yield "APIs of a broker", lambda: api_facts(cluster, "broker1", "kafka")
@@ -561,6 +632,8 @@ SAMPLES_BY_OPTION = {
     "--compression": "gzip",
     "--deduplicate-by": "content",
     "--deduplication-scope": "group",
+    "--delivery": "raw",
+    "--filter-on": "body",
     "--isolation": "committed",
     "--iterations": "4096",
     "--kind": "setting",
@@ -584,7 +657,7 @@ def _commands(binaries: Path) -> Iterator[str]:
     overview = run_program(binaries, "flotilla", "--help").stdout
     for group, lines in re.findall(r"^(\w+(?: \w+)?) -- .*\n((?:  .*\n)+)", overview, re.M):
         for name in re.findall(r"^  ([\w-]+)", lines, re.M):
-            yield name if group in ("records", "migration", "local") else f"{group} {name}"
+            yield name if group in ("records", "files", "migration", "local") else f"{group} {name}"
 
 
 def _sample(option: str, placeholder: str) -> str:

@@ -10,6 +10,7 @@ import level_4_data
 import level_5_data
 import level_6_data
 import level_7_data
+import level_8_data
 import pytest
 import release_data
 import workload
@@ -50,13 +51,13 @@ def test_data_of_the_release_is_read_back_before_and_after_finalizing(tmp_path, 
     with release_data.restore(tmp_path / "cluster", release) as cluster:
         assert_intact(cluster, release, manifest)
         before = cluster.ask("cluster", "upgrade")
-        assert (before["feature_level"], before["newest_feature_level"]) == (PREVIOUS_LEVEL, NEWEST_LEVEL)
-        history = sorted({level, PREVIOUS_LEVEL})
+        history = sorted({level, max(level, PREVIOUS_LEVEL)})
+        assert (before["feature_level"], before["newest_feature_level"]) == (history[-1], NEWEST_LEVEL)
         assert [change["level"] for change in before["history"]] == history
 
         after = eventually("the upgrade is finalized", lambda: cluster.ask("cluster", "upgrade", "--finalize"), 90)
         assert after["feature_level"] == NEWEST_LEVEL
-        assert [change["level"] for change in after["history"]] == [*history, NEWEST_LEVEL]
+        assert [change["level"] for change in after["history"]] == sorted({*history, NEWEST_LEVEL})
 
         assert cluster.down() == []
         cluster.up()
@@ -80,6 +81,8 @@ def test_data_of_the_release_is_read_back_before_and_after_finalizing(tmp_path, 
             level_6_data.resume(cluster, manifest)
         if level >= 7:
             level_7_data.resume(cluster, manifest)
+        if level >= 8:
+            level_8_data.resume(cluster)
 
 
 @pytest.mark.full
@@ -104,15 +107,19 @@ def restore_at(directory, release, days_later):
 @from_level_7
 def test_ids_arrival_times_history_and_standby_of_the_release_continue_after_a_short_stop(tmp_path, release):
     cluster, manifest = restore_at(tmp_path / "cluster", release, days_later=0)
-    with cluster, release_data.restore_source(cluster) as source:
+    with cluster, release_data.restore_source(cluster, release) as source:
         level_7_data.assert_recent(cluster, source, manifest)
+        if release.feature_level >= 8:
+            level_8_data.assert_recent(cluster, source)
 
 
 @from_level_7
 def test_ids_and_messages_of_the_release_expire_after_a_long_stop_and_kept_copies_do_not(tmp_path, release):
     cluster, manifest = restore_at(tmp_path / "cluster", release, days_later=8)
-    with cluster, release_data.restore_source(cluster) as source:
+    with cluster, release_data.restore_source(cluster, release) as source:
         level_7_data.assert_aged(cluster, source, manifest)
+        if release.feature_level >= 8:
+            level_8_data.assert_aged(cluster)
 
 
 @from_level_7
@@ -143,3 +150,6 @@ def test_a_new_cluster_is_restored_from_the_bucket_of_the_release(tmp_path, rele
         if release.feature_level >= 7:
             assert level_7_data.observe_bucket(cluster).items() <= observed.items()
             level_7_data.assert_finished_job_is_restored(cluster)
+        if release.feature_level >= 8:
+            assert level_8_data.observe_bucket(cluster).items() <= observed.items()
+            level_8_data.assert_backlogs_arrive(cluster)
