@@ -359,6 +359,8 @@ static void record_feature_level(struct session *s, int32_t level)
 static void take_registration(struct session *s, const struct broker_register_response *answer)
 {
     struct err err = { { 0 } };
+    /* A new directory that had its cluster before its level would pass for the oldest release's. */
+    if (uuid_is_zero(s->opts.identity->cluster_id)) record_feature_level(s, answer->feature_level);
     enum status result = identity_set_cluster(s->opts.identity, answer->cluster_id, &err);
     if (result != STATUS_OK) {
         wait_for(s, refused, err.text);

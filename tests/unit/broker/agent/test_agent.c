@@ -863,3 +863,28 @@ TEST_WITH(a_broker_speaks_for_itself_alone, setup_two, teardown)
 }
 
 TEST_FIXTURE(setup, teardown)
+
+static void assert_member_has_served_level(void *arg)
+{
+    const struct one_broker *b = arg;
+    size_t n;
+    uint8_t *file = sim_disk_read(b->disk, "data/identity", &n);
+    if (file == NULL) return;
+    struct reader r = reader_of((struct slice){ file, n });
+    (void)read_uint32(&r);
+    int32_t level = read_uint16(&r);
+    if (memmem(file, n, &b->world->cluster, sizeof b->world->cluster) != NULL)
+        assert_int_equal(level, FEATURE_LEVEL_PREVIOUS);
+    free(file);
+}
+
+/* --check-config reads the file of a running broker, and would report a mistaken rolling upgrade. */
+TEST_WITH(a_new_directory_never_has_its_cluster_without_its_level, setup_none, teardown)
+{
+    struct world *x = *state;
+    struct one_broker *b = &x->brokers[0];
+    sim_disk_watch(b->disk, assert_member_has_served_level, b);
+    broker_start(b);
+    sim_run_for(x->sim, 2000);
+    assert_true(uuid_equal(b->b->node.identity.cluster_id, x->cluster));
+}
