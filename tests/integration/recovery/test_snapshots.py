@@ -162,7 +162,7 @@ def test_unmounted_disk_with_the_only_replica_is_given_up_only_with_force(start_
         refused = cluster.run("broker", "replace", 2, *options)
         assert refused.returncode == 1 and "is needed for single-0" in refused.stderr
     assert "without any replica: single-0" in cluster.flotilla("broker", "replace", 2, "--force")
-    eventually("it takes part", lambda: cluster.cluster_status()["brokers"][1]["state"] == "active")
+    wait_advice(cluster, "broker 2 standby running")  # Until then, the current directory has nothing to keep.
     restore(broker)
     start_outdated(broker)
     wait_advice(cluster, "this directory was given up")
