@@ -7,7 +7,9 @@
 void record_iterator_init(struct record_iterator *it, const struct record_batch *batch,
                           struct slice plain)
 {
-    *it = (struct record_iterator){ .batch = batch, .r = reader_of(plain) };
+    *it = (struct record_iterator){ .wanted_offset = INT64_MIN,
+                                    .batch = batch,
+                                    .r = reader_of(plain) };
 }
 
 /* Bytes with a signed length in front; -1 is null. */
@@ -58,6 +60,10 @@ static void read_record(struct record_iterator *it, struct reader *r, struct rec
     out->timestamp_ms = (b->attributes & BATCH_LOG_APPEND_TIME) != 0
                             ? b->max_timestamp_ms
                             : plus(r, b->base_timestamp_ms, timestamp_delta);
+    if (out->offset < it->wanted_offset) {
+        (void)read_rest(r);
+        return;
+    }
     out->key = read_nullable(r);
     out->value = read_nullable(r);
     read_headers(r, out);

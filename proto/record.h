@@ -24,6 +24,8 @@ struct record_header {
 struct record_iterator {
     enum status status;    /* OK; MALFORMED once something did not fit */
     uint32_t record_bytes; /* of the last record, without its length field */
+    int64_t
+        wanted_offset; /* the caller may set it: earlier records get only their offset and time */
     /* private */
     const struct record_batch *batch;
     struct reader r;
@@ -33,7 +35,7 @@ struct record_iterator {
 /* `plain` = batch->records if it has no codec. The batch must outlive the iterator. */
 void record_iterator_init(struct record_iterator *it, const struct record_batch *batch,
                           struct slice plain);
-/* False at the end and on an error: see it->status. Every record is checked in full; at the end, that
+/* False at the end and on an error: see it->status. Every wanted record is checked in full; at the end, that
  * there were as many as the batch says and nothing behind them. */
 bool record_next(struct record_iterator *it, struct record *out);
 /* The next header; the reader begins as reader_of(record.headers). False at its end. */

@@ -46,10 +46,12 @@ static uint32_t write_wanted(const struct cursor *c, struct slice plain, struct 
     size_t k = c->first_range;
     uint32_t n = 0;
     record_iterator_init(&it, &c->batch, plain);
+    it.wanted_offset = k < a->ranges_n ? a->ranges[k].first_offset : INT64_MAX;
     for (int64_t previous = -1; record_next(&it, &r); previous = r.offset) {
         if (r.offset <= previous) return 0;
         while (k < a->ranges_n && a->ranges[k].last_offset < r.offset) k++;
-        if (k == a->ranges_n || r.offset < a->ranges[k].first_offset) continue;
+        it.wanted_offset = k < a->ranges_n ? a->ranges[k].first_offset : INT64_MAX;
+        if (r.offset < it.wanted_offset) continue;
         if (!record_write(w, &r, &c->batch, c->batch.base_timestamp_ms)) return 0;
         n++;
     }

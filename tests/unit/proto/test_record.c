@@ -113,6 +113,29 @@ TEST(the_first_record_at_or_after_a_time_is_found)
     buf_unref(buf);
 }
 
+TEST(records_before_the_wanted_offset_have_only_their_offset_and_time)
+{
+    struct record in[2] = { { .timestamp_ms = 1000, .value = slice_of_text("a") },
+                            { .timestamp_ms = 2000, .value = slice_of_text("b") } };
+    struct buf *buf = record_batch_new(NULL, in, 2, RECORD_BATCH_PLAIN);
+    struct record_batch b;
+    assert_int_equal(record_batch_view(buf_slice(buf), &b), STATUS_OK);
+    b.base_offset = -2; /* a producer chooses it, and must not thereby escape the checks */
+    struct record_iterator it;
+    struct record out;
+    record_iterator_init(&it, &b, b.records);
+    assert_true(record_next(&it, &out) && slice_equal(out.value, in[0].value));
+
+    record_iterator_init(&it, &b, b.records);
+    it.wanted_offset = -1;
+    assert_true(record_next(&it, &out) && out.offset == -2 && out.timestamp_ms == 1000);
+    assert_int_equal(out.value.n, 0);
+    assert_true(record_next(&it, &out) && slice_equal(out.value, in[1].value));
+    assert_false(record_next(&it, &out));
+    assert_int_equal(it.status, STATUS_OK);
+    buf_unref(buf);
+}
+
 static size_t iterate(const struct record_batch *b, struct slice plain, enum status *status)
 {
     struct record_iterator it;
