@@ -175,25 +175,53 @@ static live_names names_in_scope(struct live_reading *r)
     for (size_t kind = DECLARED_TOPIC; r->previous != NULL && kind <= DECLARED_QUEUE; kind++)
         for (size_t i = 0; i < r->previous->of[kind].n; i++)
             add_name(&names, slice_of_text(r->previous->of[kind].at[i]->name));
-    if (r->files == NULL && r->live->is_flotilla) add_hidden_names(r, &names);
     live_names_sort(&names);
     return names;
 }
 
-/* The listing leaves out the topics that the caller may not describe. */
-static int find_hidden(struct live_reading *r, const live_names *unlisted)
+/* The listing leaves out the topics that the caller may not describe, so this asks by name. */
+static const struct metadata_response *ask_for_unlisted(struct live_reading *r, struct err *err)
+{
+    static const struct metadata_response none = { 0 };
+    live_names names = names_in_scope(r);
+    if (r->files == NULL && r->live->is_flotilla) add_hidden_names(r, &names);
+    live_names_sort(&names);
+    size_t n = 0;
+    for (size_t i = 0; i < names.n; i++)
+        if (remote_topic(&r->remote, names.at[i]) == NULL) names.at[n++] = names.at[i];
+    const struct metadata_response *named =
+        n > 0 ? inventory_topics_named(&r->remote, names.at, n, r->arena, err) : &none;
+    ARRAY_FREE(&names);
+    return named;
+}
+
+static bool has_unlisted_topic(const struct live_reading *r, const struct metadata_response *named)
+{
+    for (uint32_t i = 0; i < named->topics.n; i++)
+        if (named->topics.at[i].error_code == 0 &&
+            remote_topic(&r->remote, named->topics.at[i].name) == NULL)
+            return true;
+    return false;
+}
+
+/* An overlapping run can create a topic after the listing, which is then read again from the brokers
+ * in turn. An export need not have such a topic. */
+static int find_hidden(struct live_reading *r)
 {
     struct err err;
-    if (unlisted->n == 0) return CLI_DONE;
-    const struct metadata_response *named =
-        inventory_topics_named(&r->remote, unlisted->at, unlisted->n, r->arena, &err);
+    const struct metadata_response *named = ask_for_unlisted(r, &err);
     if (named == NULL) return cli_fail(r->cli, CLI_TIMED_OUT, "cannot read %s", err.text);
+    for (uint32_t n = r->remote.metadata.brokers.n;
+         r->files != NULL && n > 0 && has_unlisted_topic(r, named); n--)
+        if (remote_refresh(&r->remote, &err) != STATUS_OK)
+            return cli_fail(r->cli, CLI_TIMED_OUT, "cannot read %s", err.text);
     for (uint32_t i = 0; i < named->topics.n; i++) {
         int16_t code = named->topics.at[i].error_code;
-        /* An export need not have a topic that is newer than its listing. */
-        if (code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION || (code == 0 && r->files == NULL)) continue;
+        if (code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION || (code == 0 && r->files == NULL) ||
+            remote_topic(&r->remote, named->topics.at[i].name) != NULL)
+            continue;
         note_unknown(r, named->topics.at[i].name,
-                     code == 0 ? "it was created while the cluster was read"
+                     code == 0 ? "the brokers disagree on whether it exists; try again"
                      : code == KAFKA_TOPIC_AUTHORIZATION_FAILED
                          ? "reading it needs Describe and DescribeConfigs on the topic"
                          : live_explain(r, code, SLICE_NULL));
@@ -203,23 +231,22 @@ static int find_hidden(struct live_reading *r, const live_names *unlisted)
 
 int live_read_topics(struct live_reading *r)
 {
-    live_names names = names_in_scope(r), listed = { 0 }, unlisted = { 0 };
+    int result = find_hidden(r);
+    if (result != CLI_DONE) return result;
+    live_names names = names_in_scope(r), listed = { 0 };
     for (size_t i = 0; i < names.n; i++) {
         const struct metadata_topic_result *t = remote_topic(&r->remote, names.at[i]);
-        if (t == NULL)
-            ARRAY_APPEND(&unlisted, names.at[i]);
-        else if (mirror_topic_is_internal(t->name, t->is_internal))
+        if (t == NULL) continue;
+        if (mirror_topic_is_internal(t->name, t->is_internal))
             note_taken(r, t->name, "it is an internal topic");
         else if (is_staging_topic(t->topic_id) && slice_has_suffix(t->name, SQS_STAGING_SUFFIX))
             note_taken(r, t->name, "it is part of an SQS queue");
         else
             ARRAY_APPEND(&listed, t->name);
     }
-    int result = find_hidden(r, &unlisted);
-    for (size_t first = 0; result == CLI_DONE && first < listed.n; first += LIVE_BATCH_MAX)
+    for (size_t first = 0; first < listed.n; first += LIVE_BATCH_MAX)
         read_batch(r, listed.at + first, min_u64(LIVE_BATCH_MAX, listed.n - first));
     ARRAY_FREE(&names);
     ARRAY_FREE(&listed);
-    ARRAY_FREE(&unlisted);
-    return result;
+    return CLI_DONE;
 }
