@@ -14,12 +14,12 @@ HISTORY = "backup/history/metadata-"
 @pytest.fixture(scope="module")
 def stopped(tmp_path_factory: pytest.TempPathFactory) -> Iterator[BucketCluster]:
     folder = tmp_path_factory.mktemp("stopped")
-    with FakeStore(folder / "store") as store:
-        with start(folder / "cluster", store) as cluster:
-            fill(cluster, "orders", "--partitions", 1)
-            cluster.flotilla("produce", "orders", stdin="last\n")
-            cluster.flotilla("group", "reset", "billing", "orders", "--to", 20, "--yes")
-            cluster.flotilla("remote", "upload")
+    with FakeStore(folder / "store") as store, start(folder / "cluster", store) as cluster:
+        fill(cluster, "orders", "--partitions", 1)
+        cluster.flotilla("produce", "orders", stdin="last\n")
+        cluster.flotilla("group", "reset", "billing", "orders", "--to", 20, "--yes")
+        cluster.flotilla("remote", "upload")
+        assert not cluster.down()  # Its ports stay reserved, because tests start the broker again.
         store.page_size = 1
         yield cluster
 
