@@ -238,6 +238,22 @@ TEST(recovery_from_an_outdated_controller_does_not_reuse_the_ids_that_it_missed)
     assert_int_equal(get_id(survivor, missed)->status, 404);
 }
 
+TEST(recovery_does_not_reuse_an_id_that_the_brokers_have_missed_too)
+{
+    char text[2048];
+    begin_cluster(6, 3);
+    int survivor = a_follower();
+    flotilla_stop(HERE->f, CONTROLLER(survivor));
+    flotilla_stop(HERE->f, BROKER(1));
+    int32_t missed = must_register(flotilla_leader(HERE->f), "b", "missed");
+    for (int n = 1; n <= 3; n++)
+        if (n != survivor) lose_controller(n);
+    flotilla_start(HERE->f, BROKER(1));
+    if (!flotilla_recover(HERE->f, CONTROLLER(survivor), text)) fail_msg("%s", text);
+    start_alone(survivor);
+    assert_true(must_register(survivor, "c", "later") > missed);
+}
+
 TEST(recovery_warns_of_schemas_whose_ids_only_a_broker_knows)
 {
     char text[2048];
@@ -281,6 +297,28 @@ TEST(restores_from_one_backup_file_and_from_the_brokers_give_out_different_ids)
         assert_string_equal(registry_exchange_text(get_id(1, kept), "schema"), "kept");
         for (int i = 0; i < round; i++) assert_int_not_equal(ids[i], ids[round]);
     }
+    buf_unref(backup);
+}
+
+TEST(two_restores_from_one_backup_give_out_different_ids_without_a_brokers_help)
+{
+    char text[2048];
+    struct buf *backup = NULL;
+    int32_t ids[2];
+    begin_cluster(7, 1);
+    must_register(1, "a", "kept");
+    sim_process_call(flotilla_process(HERE->f, CONTROLLER(1)), make_backup, (void *)&backup);
+    for (int round = 0; round < 2; round++) {
+        lose_controller(1);
+        if (round > 0) flotilla_start(HERE->f, BROKER(1));
+        sim_disk_put(flotilla_disk(HERE->f, CONTROLLER(1)), "backup", backup->bytes,
+                     buf_slice(backup).n);
+        if (!flotilla_restore(HERE->f, CONTROLLER(1), "backup", text)) fail_msg("%s", text);
+        flotilla_stop(HERE->f, BROKER(1));
+        start_alone(1);
+        ids[round] = must_register(1, "a", arena_printf(&arena, "round %d", round));
+    }
+    assert_int_not_equal(ids[0], ids[1]);
     buf_unref(backup);
 }
 
