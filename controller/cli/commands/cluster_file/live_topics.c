@@ -195,6 +195,14 @@ static const struct metadata_response *ask_for_unlisted(struct live_reading *r, 
     return named;
 }
 
+/* A new topic is not listed until its partitions have leaders. */
+static bool awaits_leaders(const struct metadata_response *named)
+{
+    for (uint32_t i = 0; i < named->topics.n; i++)
+        if (named->topics.at[i].error_code == KAFKA_LEADER_NOT_AVAILABLE) return true;
+    return false;
+}
+
 static bool has_unlisted_topic(const struct live_reading *r, const struct metadata_response *named)
 {
     for (uint32_t i = 0; i < named->topics.n; i++)
@@ -208,9 +216,16 @@ static bool has_unlisted_topic(const struct live_reading *r, const struct metada
  * in turn. An export need not have such a topic. */
 static int find_hidden(struct live_reading *r)
 {
+    enum { PAUSE_MS = 250, LEADERS_MS = 10000 };
     struct err err;
-    const struct metadata_response *named = ask_for_unlisted(r, &err);
-    if (named == NULL) return cli_fail(r->cli, CLI_TIMED_OUT, "cannot read %s", err.text);
+    struct loop *loop = &r->cli->loop;
+    const struct metadata_response *named;
+    uint64_t until_ms = loop_now_ms(loop) + min_u64(r->cli->timeout_ms, LEADERS_MS);
+    for (;; loop_pause(loop, PAUSE_MS)) {
+        named = ask_for_unlisted(r, &err);
+        if (named == NULL) return cli_fail(r->cli, CLI_TIMED_OUT, "cannot read %s", err.text);
+        if (r->files == NULL || !awaits_leaders(named) || loop_now_ms(loop) >= until_ms) break;
+    }
     for (uint32_t n = r->remote.metadata.brokers.n;
          r->files != NULL && n > 0 && has_unlisted_topic(r, named); n--)
         if (remote_refresh(&r->remote, &err) != STATUS_OK)
