@@ -88,7 +88,7 @@ static bool is_still_kept(const struct remote_purger *p, const struct grace *g)
            env_now_ms(p->opts.env) < g->since_ms + p->opts.keep_ms;
 }
 
-/* The purges that a restore takes over from the lost cluster have no names. */
+/* A purge that a restore takes over has no name if the backup lacks the topic's definition. */
 static bool is_in_grace(const struct remote_purger *p, const struct remote_purge_row *row)
 {
     const struct restore_state restore = restore_state_of(metadata_group_store(p->opts.metadata));

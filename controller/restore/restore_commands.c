@@ -232,8 +232,13 @@ static enum restore_next next_purge(const struct making *m)
 {
     if (*m->row == m->source->deleted_topics.n || *m->row == REMOTE_PURGES_MAX / 2)
         return RESTORE_COMPLETE;
+    const struct deleted_source_topic *t = &m->source->deleted_topics.at[(*m->row)++];
     *m->out = (struct metadata_command){ .kind = METADATA_COMMAND_SET_REMOTE_PURGE };
-    m->out->set_remote_purge.topic_id = m->source->deleted_topics.at[(*m->row)++];
+    m->out->set_remote_purge.topic_id = t->topic_id;
+    if (store_feature_level(m->target->store) >= FEATURE_LEVEL_8) {
+        m->out->set_remote_purge.is_restored = true;
+        m->out->set_remote_purge.kept = t->kept;
+    }
     return RESTORE_COMMAND;
 }
 

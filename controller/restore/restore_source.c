@@ -285,6 +285,20 @@ static bool may_lack_deleted_offsets(const struct restore_source *s)
            (s->feature_level < FEATURE_LEVEL_5 || s->forgotten_ms >= s->chosen_backup_ms);
 }
 
+/* `definition` may be NULL. A deletion whose time is unknown counts from now. */
+static void add_deleted(struct restore_source *s, struct uuid topic_id, const char *name,
+                        const struct topic_definition *definition)
+{
+    struct kept_topic *kept = NULL;
+    if (definition != NULL) {
+        kept = arena_alloc(&s->arena, sizeof *kept);
+        *kept = (struct kept_topic){ .name = arena_slice(&s->arena, slice_of_text(name)),
+                                     .definition = *definition };
+        if (definition->deleted_ms == 0) kept->definition.deleted_ms = env_wall_ms(s->opts.env);
+    }
+    ARRAY_APPEND(&s->deleted_topics, (struct deleted_source_topic){ topic_id, kept });
+}
+
 /* The marker is the topic's last key. Undoing a deletion is a reason to choose an older backup. */
 static void note_deletion(struct restore_source *s, struct uuid topic_id)
 {
@@ -298,13 +312,19 @@ static void note_deletion(struct restore_source *s, struct uuid topic_id)
         t->summary.was_deleted |= s->chosen_backup_ms != 0;
         return;
     }
-    if (t != NULL)
+    if (t != NULL) {
         t->summary = (struct restore_cluster_topic){ .name = t->summary.name,
                                                      .topic_id = topic_id,
                                                      .kind = RESTORE_CLUSTER_TOPIC_KIND_DELETED,
                                                      .partitions = t->row.partitions,
                                                      .newest_ms = -1 };
-    ARRAY_APPEND(&s->deleted_topics, topic_id);
+        add_deleted(s, topic_id, t->row.name,
+                    &(struct topic_definition){ .partitions = t->row.partitions,
+                                                .replication_wish = t->row.replication_wish,
+                                                .configs = t->configs });
+    } else {
+        add_deleted(s, topic_id, NULL, NULL);
+    }
     s->preview.unknown_topics -= uuid_equal(s->last_unknown, topic_id);
     ids->n -= ids->n > 0 && uuid_equal(ids->at[ids->n - 1], topic_id);
 }
@@ -457,6 +477,24 @@ static void summarize(struct restore_source *s, struct source_topic *t)
     }
 }
 
+static void read_deleted(struct restore_source *s, struct store *store, struct uuid topic_id,
+                         const char *name)
+{
+    struct topic_definition definition;
+    if (was_being_copied(s, topic_id)) return;
+    bool is_defined = query_topic_definition(store, &s->arena, topic_id, &definition);
+    add_deleted(s, topic_id, name, is_defined ? &definition : NULL);
+}
+
+static int by_time_of_deletion(const void *a, const void *b)
+{
+    const struct deleted_source_topic *x = a, *y = b;
+    int64_t x_ms = x->kept != NULL ? x->kept->definition.deleted_ms : INT64_MAX,
+            y_ms = y->kept != NULL ? y->kept->definition.deleted_ms : INT64_MAX;
+    if (x_ms != y_ms) return x_ms < y_ms ? -1 : 1;
+    return memcmp(&x->topic_id, &y->topic_id, sizeof x->topic_id);
+}
+
 static bool read_topics(struct restore_source *s, struct store *store)
 {
     struct topic_rows rows;
@@ -466,8 +504,8 @@ static bool read_topics(struct restore_source *s, struct store *store)
     s->topics = arena_array(&s->arena, rows.n + 1, sizeof *s->topics);
     for (size_t j = 0; j < rows.n; j++) {
         const struct topic_row *row = &rows.at[j];
-        if (row->state != TOPIC_ACTIVE && !row->is_internal && !was_being_copied(s, row->topic_id))
-            ARRAY_APPEND(&s->deleted_topics, row->topic_id);
+        if (row->state != TOPIC_ACTIVE && !row->is_internal)
+            read_deleted(s, store, row->topic_id, row->name);
         if (row->state != TOPIC_ACTIVE || (row->is_internal && internal_topic_of(row->topic_id) !=
                                                                    INTERNAL_TOPIC_CONSUMER_OFFSETS))
             continue;
@@ -506,7 +544,11 @@ static void read_tables(struct restore_source *s, struct store *store)
     struct remote_purge_row purge;
     for (bool is_found = query_next_remote_purge(store, NULL, &purge); is_found;
          is_found = query_next_remote_purge(store, &purge, &purge))
-        if (!was_being_copied(s, purge.topic_id)) ARRAY_APPEND(&s->deleted_topics, purge.topic_id);
+        read_deleted(s, store, purge.topic_id, purge.name);
+    /* `flotilla topic restore` lists the topics of one name in the order of their rows. */
+    if (s->deleted_topics.n > 0)
+        qsort(s->deleted_topics.at, s->deleted_topics.n, sizeof *s->deleted_topics.at,
+              by_time_of_deletion);
     s->preview.lacks_offsets = s->consumer_offsets != NULL;
     s->feature_level = store_feature_level(store);
     classify_staging_topics(s);

@@ -29,6 +29,11 @@ struct source_topic {
     bool has_new_gap; /* that no earlier restore has accepted */
 };
 
+struct deleted_source_topic {
+    struct uuid topic_id;
+    struct kept_topic *kept; /* NULL if the backup lacks the topic's definition */
+};
+
 enum source_state { SOURCE_READING, SOURCE_READY, SOURCE_FAILED };
 
 struct restore_source_opts {
@@ -65,7 +70,8 @@ struct restore_source {
     struct store *schemas;  /* the backup, which stays open; NULL if its registry was never used */
     int64_t next_schema_id; /* above those that the cluster may have used after the backup */
     struct stored_subject registry_settings; /* see schemas_global */
-    ARRAY_OF(struct uuid) deleted_topics;    /* whose objects may still be in the bucket */
+    /* Their objects may still be in the bucket. If an id is repeated, its first entry counts. */
+    ARRAY_OF(struct deleted_source_topic) deleted_topics;
     /* Deleted after the backup that the operator has chosen, or the source of an unfinished copy. */
     ARRAY_OF(struct uuid) revived_topics;
     int64_t chosen_backup_ms; /* 0: the newest */

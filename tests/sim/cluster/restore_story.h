@@ -33,13 +33,17 @@ static inline struct flotilla_opts story_options(int controllers, int brokers)
     };
 }
 
-static inline void restore_story_begin(uint64_t seed, int controllers, int brokers)
+static inline void restore_story_begin_with(uint64_t seed, struct flotilla_opts opts)
 {
     arena_init(&arena, SIZE_MAX);
-    bucket = sim_bucket_new(seed);
-    const struct flotilla_opts opts = story_options(controllers, brokers);
+    opts.bucket = bucket = sim_bucket_new(seed);
     *HERE = served_cluster_start(flotilla_new(seed, &opts));
     flotilla_run(HERE->f, 2000); /* until the brokers have reported their bucket */
+}
+
+static inline void restore_story_begin(uint64_t seed, int controllers, int brokers)
+{
+    restore_story_begin_with(seed, story_options(controllers, brokers));
 }
 
 static inline void start_other_cluster(void)

@@ -2,6 +2,7 @@
 #include "tests/lib/c/test.h"
 
 #include "broker/tiering/tiering_backup.h"
+#include "common/remote/backup_keys.h"
 #include "tests/sim/cluster/restore_story.h"
 #include "tests/sim/cluster/share_admin.h"
 #include "tests/sim/cluster/share_consumer.h"
@@ -174,6 +175,38 @@ TEST(a_cluster_that_is_lost_during_a_copy_keeps_the_deleted_source)
     flotilla_run(HERE->f, 2 * GRACE_MS);
     restore_admin_finish_topic(HERE, again);
     assert_string_equal(readable(HERE, "again"), "[0,30)");
+}
+
+static enum sim_bucket_fault hold_writes_of(void *key, const struct sim_bucket_request *r)
+{
+    return r->verb == BUCKET_PUT && strstr(r->key, key) != NULL ? SIM_BUCKET_FAIL
+                                                                : SIM_BUCKET_NO_FAULT;
+}
+
+/* The backup of the metadata tells of the deletion, or the marker, or both. */
+TEST(a_deleted_topic_keeps_its_name_and_its_grace_period_through_a_restore_of_the_cluster)
+{
+    const char *const held[] = { "/" REMOTE_DELETION_MARKER, BACKUP_METADATA_KEY, "nothing" };
+    struct flotilla_opts opts = story_options(1, 1);
+    opts.controller_sets[2] = "remote.keep_deleted_topics=5m";
+    for (size_t i = 0; i < sizeof held / sizeof *held; i++) {
+        restore_story_begin_with(1, opts);
+        create_tiered("table", "compact");
+        upload_objects("table", 3);
+        intercept(hold_writes_of, held[i]);
+        delete_topic("table");
+        flotilla_run(HERE->f, UPLOAD_MS);
+        lose_all_disks();
+        intercept(NULL, NULL);
+        restore(HERE, REQUEST(START));
+        assert_null(local_topic("table"));
+        flotilla_run(HERE->f, 3 * GRACE_MS);
+        assert_int_equal(start(of_topic("table", NULL)).state, RESTORE_CLUSTER_STATE_RUNNING);
+        restore_admin_finish_topic(HERE, of_topic("table", NULL));
+        assert_true(local_topic("table")->config.is_compacted);
+        assert_string_equal(readable(HERE, "table"), "[0,30)");
+        restore_story_end(NULL);
+    }
 }
 
 static enum sim_bucket_fault hold_last_import(void *source, const struct sim_bucket_request *r)
