@@ -49,9 +49,11 @@ static void on_reply(struct leader_call *call, enum kafka_error error, struct sl
     lowest_commit_reply_decode(&bytes, 0, NULL, &reply);
     if (error != KAFKA_NONE || !reader_ok(&bytes)) {
         r->paused_until_ms = env_now_ms(r->env) + PAUSE_AFTER_FAILURE_MS;
-        reply.offset = 0;
+        reply.kept_offset = 0;
     }
-    if (reply.offset >= 0) r->lowest_offset = min_u64(r->lowest_offset, (uint64_t)reply.offset);
+    /* A dormant group resumes at its offsets, so it needs its tombstones too. */
+    int64_t offset = reply.kept_offset >= 0 ? reply.kept_offset : reply.offset;
+    if (offset >= 0) r->lowest_offset = min_u64(r->lowest_offset, (uint64_t)offset);
     if (r->lowest_offset == 0 || !ask(r, call->partition + 1))
         compactor_take_lowest_commit(r->compactor, r->lowest_offset);
 }

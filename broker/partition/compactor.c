@@ -14,6 +14,7 @@
 #include "broker/partition/partition_arrivals.h"
 #include "broker/partition/partition_queue.h"
 #include "common/base/assert.h"
+#include "common/base/order.h"
 
 enum {
     KEYS_MAX = 3 << 19,  /* three quarters of 2^21 places of 24 bytes: 48 MiB */
@@ -25,7 +26,10 @@ enum {
     HOLD_RECHECK_MS = 24 * 3600 * 1000,
 };
 
-/* A group that runs but never commits again must not keep deleted keys for ever. */
+/* Kafka Streams commits no offsets in changelogs and global tables, so no broker knows how far a
+ * stopped instance has read. A week outlasts a weekend and most outages. */
+#define HOLD_MIN_MS (INT64_C(7) * 24 * 3600 * 1000)
+/* A group that never commits again must not keep deleted keys for ever. */
 #define HOLD_MAX_MS (INT64_C(30) * 24 * 3600 * 1000)
 
 enum compactor_state { COMPACTOR_IDLE, COMPACTOR_ASKING, COMPACTOR_RUNNING };
@@ -166,24 +170,22 @@ static void find_aborted(struct rlog_compaction *log, uint64_t from_offset)
         on_aborted_found(&c->aborted, result);
 }
 
-/* A run has one time. Tombstones expire by the earliest that the clocks allow, so the difference is
- * added to the retention of those that get their delete horizon now. */
-static int64_t tombstone_retention_ms(const struct topic_config *config, struct agreed_time time)
-{
-    int64_t ms;
-    return __builtin_add_overflow(config->delete_retention_ms, time.latest_ms - time.earliest_ms,
-                                  &ms)
-               ? INT64_MAX
-               : ms;
-}
-
 /* A delete.retention.ms below the default is a decision to erase keys soon. A higher one is not, and
- * must not protect the groups less than the default does. */
+ * must not protect the readers less than the default does. */
 static bool holds_tombstones(const struct choice *chosen)
 {
     const struct topic_config *config = &partition_spec(chosen->partition)->config;
     return config->role.kind != TOPIC_INTERNAL &&
            config->delete_retention_ms >= topic_config_default().delete_retention_ms;
+}
+
+/* A run has one time. Tombstones expire by the earliest that the clocks allow, so the difference is
+ * added to the retention of those that get their delete horizon now. */
+static int64_t tombstone_retention_ms(const struct choice *chosen, struct agreed_time time)
+{
+    int64_t ms = partition_spec(chosen->partition)->config.delete_retention_ms;
+    if (holds_tombstones(chosen)) ms = max_i64(ms, HOLD_MIN_MS);
+    return __builtin_add_overflow(ms, time.latest_ms - time.earliest_ms, &ms) ? INT64_MAX : ms;
 }
 
 static void begin(struct compactor *c, const struct choice *chosen, uint64_t lowest_commit)
@@ -198,7 +200,7 @@ static void begin(struct compactor *c, const struct choice *chosen, uint64_t low
     c->run = (struct replica_compaction){
         .log = { .below_index = chosen->plan.below_index,
                  .now_ms = time.earliest_ms,
-                 .delete_retention_ms = tombstone_retention_ms(&spec->config, time),
+                 .delete_retention_ms = tombstone_retention_ms(chosen, time),
                  .purge_offset = chosen->plan.purge_offset,
                  .last_stable_offset = facts.last_stable_offset,
                  .keys_max = KEYS_MAX,

@@ -155,8 +155,8 @@ static const struct row rows[] = {
       .choices = strategies, FIELD(value_strategy) },
     { { "delete.retention.ms", TOPIC_OPTION_LONG, "86400000", "log.cleaner.delete.retention.ms", TOPIC_OPTION_HONOURED,
         "How long a compacted topic keeps a tombstone after compaction first processes it. Unless this is less than a day, "
-        "the tombstone waits up to 30 more days for consumer groups that have committed in the topic and were in use within a week, "
-        "or within offsets.retention.minutes. It is removed within a day after that.", 0, INT64_MAX },
+        "it stays at least a week, and up to 30 more days for consumer groups that have committed in the topic. "
+        "It is removed within a day after that.", 0, INT64_MAX },
       FIELD(delete_retention_ms) },
     { { "errors.deadletterqueue.group.enable", TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_HONOURED,
         .help = "Whether share groups may write dead letters to the topic." },

@@ -452,19 +452,28 @@ static void commit(struct world *w, const char *group, int offset)
     sysadmin_free(op.admin);
 }
 
-/* The group "cache" has read a value, but not its tombstone. NULL leaves delete.retention.ms unset. */
-static struct world world_with_paused_group(const char *delete_retention_ms)
+/* NULL leaves delete.retention.ms unset. */
+static struct world world_with_new_tombstones(const char *delete_retention_ms)
 {
     struct world w =
         WORLD("cleanup.policy", "compact", "max.compaction.lag.ms", "1000",
               delete_retention_ms != NULL ? "delete.retention.ms" : NULL, delete_retention_ms);
     put(&w, READ_KEY, NULL);
     put(&w, UNREAD_KEY, SECRET);
-    commit(&w, "cache", UNREAD_OFFSET);
     put(&w, UNREAD_KEY, NULL);
     put(&w, "later", "value");
-    commit(&w, "audit", END_OFFSET);
     assert_true(vanishes_within(&w, SECRET, SOON_MS));
+    return w;
+}
+
+/* The tombstones are six days old. The group "cache" has read a value, but not its tombstone. */
+static struct world world_with_paused_group(const char *delete_retention_ms)
+{
+    struct world w = world_with_new_tombstones(delete_retention_ms);
+    sim_wall_jump(flotilla_sim(w.f), (int64_t)6 * DAY_MS);
+    flotilla_run(w.f, SOON_MS);
+    commit(&w, "cache", UNREAD_OFFSET);
+    commit(&w, "audit", END_OFFSET);
     return w;
 }
 
@@ -489,6 +498,17 @@ static void check_unread_tombstone(struct world *w, int replicas)
 {
     int n = count_brokers(w, (struct search){ .text = UNREAD_KEY, .skips_journal = true });
     if (n != replicas) fail_msg("TH1: %d of %d replicas have the unread tombstone", n, replicas);
+}
+
+TEST(a_tombstone_stays_for_a_week_for_readers_that_commit_nothing)
+{
+    struct world w = world_with_new_tombstones(NULL);
+    sim_wall_jump(flotilla_sim(w.f), (int64_t)6 * DAY_MS);
+    flotilla_run(w.f, 70000);
+    check_unread_tombstone(&w, BROKERS);
+    pass_days(&w, 1);
+    assert_int_equal(copies_of(&w, UNREAD_KEY), 0);
+    world_free(&w);
 }
 
 TEST(an_expired_tombstone_stays_until_the_slowest_group_has_read_it)
@@ -529,10 +549,11 @@ TEST(an_expired_tombstone_stays_while_a_coordinator_is_down)
     world_free(&w);
 }
 
-TEST(a_dormant_group_keeps_no_tombstone)
+TEST(a_dormant_group_keeps_its_tombstones_for_30_more_days)
 {
     struct world w = world_with_paused_group(NULL);
-    pass_days(&w, 6);
+    sim_wall_jump(flotilla_sim(w.f), (int64_t)30 * DAY_MS); /* __consumer_offsets is compacted too */
+    flotilla_run(w.f, 70000);
     check_unread_tombstone(&w, BROKERS);
     pass_days(&w, 1);
     assert_int_equal(copies_of(&w, UNREAD_KEY), 0);
@@ -562,7 +583,8 @@ TEST(a_longer_delete_retention_waits_for_groups_too)
 
 TEST(a_shorter_delete_retention_waits_for_no_group)
 {
-    struct world w = world_with_paused_group("86399999");
+    struct world w = world_with_new_tombstones("86399999");
+    commit(&w, "cache", UNREAD_OFFSET);
     pass_days(&w, 1);
     assert_int_equal(copies_of(&w, UNREAD_KEY), 0);
     world_free(&w);
