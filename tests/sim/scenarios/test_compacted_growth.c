@@ -30,12 +30,10 @@ TEST(a_compacted_topic_with_records_grows_only_on_purpose)
     assert_int_equal(grow(3), KAFKA_INVALID_PARTITIONS);
 }
 
-TEST(a_compacted_topic_grows_if_its_old_values_expire_or_are_gone)
+TEST(a_compacted_topic_with_a_time_limit_grows_only_when_its_old_values_are_gone)
 {
     begin_with_table("compact,delete");
     upload_objects("table", 1);
-    assert_int_equal(grow(2), KAFKA_NONE);
-    require(HERE, "topic config table --set retention.ms=-1 --yes");
     assert_int_equal(grow(3), KAFKA_POLICY_VIOLATION);
     require(HERE, "topic trim table --to end --yes");
     assert_int_equal(grow(3), KAFKA_NONE);
