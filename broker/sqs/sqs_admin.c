@@ -5,6 +5,7 @@
 
 #include "broker/metadata/cluster_changes.h"
 #include "broker/sqs/sqs_text.h"
+#include "common/base/feature_level.h"
 #include "common/config/sqs_queue.h"
 #include "common/config/subscriptions.h"
 #include "proto/gen/describe_share_group_offsets.h"
@@ -236,6 +237,18 @@ static bool has_own_group(const struct sqs_request *r)
     return sqs_text_strip_suffix(&group, SQS_GROUP_SUFFIX) && slice_equal_text(group, r->name);
 }
 
+static bool has_own_settings(const struct sqs_request *r)
+{
+    return r->service != SERVICE_SNS && !uuid_is_zero(r->queue.topic_id) && has_own_group(r) &&
+           !is_group_shared(r);
+}
+
+/* The controllers then keep them for a restore of the queue. */
+static bool settings_go_with_topic(const struct sqs_request *r)
+{
+    return cluster_feature_level(exchange_cluster(r->exchange)) >= FEATURE_LEVEL_8;
+}
+
 /* The group's settings go while the name is still taken, because afterwards they could be those of a
  * new queue. What an interrupted creation or deletion has left can be deleted too. */
 static bool plan_group_settings_removal(struct sqs_request *r, void *arg)
@@ -249,10 +262,13 @@ static bool plan_group_settings_removal(struct sqs_request *r, void *arg)
         (has_staging && !sqs_admin_authorize(r, ACL_OP_DELETE, r->staging_name)))
         return false;
     if (!check_not_mirrored(r)) return false;
-    if (!has_topic || !has_own_group(r) || is_group_shared(r)) return true;
+    if (!has_own_settings(r)) return true;
     struct sqs_settings changes =
         sqs_admin_reset_group(r, &(struct sqs_redrive){ .max_receives = 0 });
-    if (changes.n > 0) sqs_call_alter_group(r, &changes);
+    if (changes.n == 0) return true;
+    if (settings_go_with_topic(r))
+        return sqs_request_authorize(r, ACL_OP_ALTER_CONFIGS, ACL_RESOURCE_GROUP, r->queue.group);
+    sqs_call_alter_group(r, &changes);
     return true;
 }
 
@@ -274,7 +290,8 @@ static bool has_state_only_in(const struct sqs_call *description, struct uuid to
 
 static bool plan_topics_removal(struct sqs_request *r, void *arg)
 {
-    sqs_call_delete_topics(r);
+    sqs_call_delete_topics(r,
+                           has_own_settings(r) && settings_go_with_topic(r) ? r->queue.group : "");
     return true;
 }
 

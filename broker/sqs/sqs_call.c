@@ -162,14 +162,15 @@ void sqs_call_create_topic(struct sqs_request *r, const char *name, int32_t part
         KEEP(r, request));
 }
 
-void sqs_call_delete_topics(struct sqs_request *r)
+void sqs_call_delete_topics(struct sqs_request *r, const char *group)
 {
     struct delete_topics_topic *topics = arena_array(&r->arena, 2, sizeof *topics);
     uint32_t n = 0;
     if (!uuid_is_zero(r->queue.staging_id)) topics[n++].topic_id = r->queue.staging_id;
     if (!uuid_is_zero(r->queue.topic_id)) topics[n++].topic_id = r->queue.topic_id;
     struct delete_topics_request request = { .topics = { topics, .n = n },
-                                             .timeout_ms = TIMEOUT_MS };
+                                             .timeout_ms = TIMEOUT_MS,
+                                             .queue_group = slice_of_text(group) };
     add(r, r->service == SERVICE_SNS ? "delete the topic" : "delete the queue's topics",
         API_DELETE_TOPICS, 6, KEEP(r, request));
 }

@@ -159,7 +159,7 @@ static bool check_creation(struct sqs_request *r, const struct creation *x)
 static bool delete_leftover(struct sqs_request *r, const struct creation *x)
 {
     if (!check_creation(r, x)) return false;
-    sqs_call_delete_topics(r);
+    sqs_call_delete_topics(r, "");
     return true;
 }
 

@@ -28,6 +28,8 @@ enum compacted_wait tiering_compacted_wait(const struct tiering_service *s);
 /* The first notes the present ends of all those partitions, and the second lets them upload up to there. */
 void tiering_note_compacted_ends(struct tiering_service *s);
 void tiering_open_compacted_ends(struct tiering_service *s);
+/* For a topic that is about to be deleted, whose records cannot wait for those of other topics. */
+void tiering_skip_compacted_wait(struct partition *p);
 
 /* Works on the job. Returns false unless this replica serves as the leader of a tiered partition. The
  * texts are valid in this iteration of the event loop. */

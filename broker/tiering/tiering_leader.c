@@ -601,6 +601,16 @@ void tiering_leader_hurry(struct tiering_leader *l, uint64_t end_offset)
     tiering_leader_wake(l);
 }
 
+void tiering_skip_compacted_wait(struct partition *p)
+{
+    const struct tiered_partition *tp = partition_extension(p, EXTENSION_TIERING);
+    struct partition_facts facts;
+    partition_facts(p, &facts);
+    if (tp == NULL || tp->leader == NULL) return;
+    tp->leader->safe_end_offset = tp->leader->noted_end_offset = facts.last_stable_offset;
+    tiering_leader_wake(tp->leader);
+}
+
 enum compacted_wait tiering_compacted_wait(const struct tiering_service *s)
 {
     enum compacted_wait wait = COMPACTED_NOT_WAITING;

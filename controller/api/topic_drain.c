@@ -6,6 +6,7 @@
 #include "common/base/order.h"
 #include "controller/api/feed_survey.h"
 #include "controller/api/topic_settings.h"
+#include "controller/state/query_mirrors.h"
 #include "controller/state/stored_subscriptions.h"
 
 /* The first outlasts an election. A shorter wait than the last could not tell a stall. */
@@ -15,6 +16,7 @@ enum { UPLOAD_MS = 15000 };
 
 struct drained_upload {
     int64_t target; /* the offset that it must reach, or -1 until a leader has told it */
+    int64_t left;   /* when a leader last answered */
     bool is_done;
 };
 
@@ -40,16 +42,19 @@ struct drain {
     size_t uploads_left;
     uint64_t started_ms, moved_ms;
     struct admin_outcome outcome;
-    void (*on_done)(void *arg, struct admin_outcome outcome);
+    topic_drain_cb *on_done;
     void *arg;
 };
 
 static void end_drain(struct drain *take_d)
 {
     struct drain d = *take_d;
+    int64_t unuploaded_offsets = 0;
+    for (int32_t i = 0; d.uploads != NULL && i < d.topic.partitions; i++)
+        unuploaded_offsets += d.uploads[i].left;
     free(take_d);
     arena_close(&d.arena);
-    d.on_done(d.arg, d.outcome);
+    d.on_done(d.arg, d.outcome, unuploaded_offsets);
 }
 
 /* ---- step 2 ---- */
@@ -140,8 +145,10 @@ static bool awaits_uploads(struct drain *d, uint64_t now_ms)
         const struct list_offsets_partition_result *p = &s->partitions[i];
         struct drained_upload *u = &d->uploads[i];
         if (p->offset < 0 || u->is_done) continue;
-        if (u->target < 0) u->target = p->stable_offset;
-        u->is_done = p->uploaded_offset >= u->target;
+        /* Acknowledged records behind an open transaction are uploaded when that has ended. */
+        if (u->target < 0) u->target = p->offset;
+        u->left = max_i64(u->target - p->uploaded_offset, 0);
+        u->is_done = u->left == 0;
         d->uploads_left -= u->is_done;
         is_uploading |= !u->is_done && !p->is_upload_failing;
     }
@@ -178,17 +185,21 @@ static void init_queue(struct drain *d, struct drained_queue *q, const struct su
 /* A broker of 0.7.0 would not report its uploads. */
 static void init_uploads(struct drain *d)
 {
-    struct topic_config config = topic_settings_stored_config(d->call, d->topic.topic_id);
+    struct store *store = metadata_group_store(d->call->controller->metadata);
+    struct topic_row target; /* decides whether a staging topic is uploaded */
+    if (!query_staging_target(store, &d->arena, d->topic.topic_id, &target)) target = d->topic;
+    struct topic_config config = topic_settings_stored_config(d->call, target.topic_id);
     if (!config.is_tiered || config.is_upload_disabled || d->topic.is_internal ||
-        store_feature_level(metadata_group_store(d->call->controller->metadata)) < FEATURE_LEVEL_8)
+        store_feature_level(store) < FEATURE_LEVEL_8)
         return;
     d->uploads_left = (size_t)d->topic.partitions;
     d->uploads = arena_array(&d->arena, d->uploads_left, sizeof *d->uploads);
-    for (size_t i = 0; i < d->uploads_left; i++) d->uploads[i].target = -1;
+    for (size_t i = 0; i < d->uploads_left; i++)
+        d->uploads[i] = (struct drained_upload){ .target = -1 };
 }
 
 void topic_drain_start(struct admin_call *c, const struct topic_row *topic, int32_t timeout_ms,
-                       void (*on_done)(void *arg, struct admin_outcome outcome), void *arg)
+                       topic_drain_cb *on_done, void *arg)
 {
     struct drain *d = malloc(sizeof *d);
     ASSERT(d != NULL);

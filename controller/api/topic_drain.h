@@ -6,6 +6,7 @@
  *
  * If a subscription still moves when the request's time is over, the deletion fails, and nothing is lost.
  * Uploads never fail a deletion. They get 15 seconds, or five if they fail or their partitions have no leader.
+ * The caller learns how many offsets they have left out.
  *
  * Used only on the event loop. It lives in the request's arena. */
 #ifndef FLOTILLA_CONTROLLER_API_TOPIC_DRAIN_H
@@ -14,8 +15,10 @@
 #include "controller/api/admin.h"
 #include "controller/state/query.h"
 
+typedef void topic_drain_cb(void *arg, struct admin_outcome outcome, int64_t unuploaded_offsets);
+
 /* on_done runs exactly once, and from inside if the topic has neither subscribers nor uploads. */
 void topic_drain_start(struct admin_call *c, const struct topic_row *topic, int32_t timeout_ms,
-                       void (*on_done)(void *arg, struct admin_outcome outcome), void *arg);
+                       topic_drain_cb *on_done, void *arg);
 
 #endif

@@ -3,9 +3,11 @@
 #include "common/config/file_option.h"
 #include "common/config/internal_topic.h"
 #include "common/config/sqs_queue.h"
+#include "common/config/staging_topic.h"
 #include "common/config/topic.h"
 #include "controller/reconcile/missed_changes.h"
 #include "controller/remote/purger.h"
+#include "controller/state/kept_parts.h"
 #include "controller/state/query_mirrors.h"
 #include "controller/state/remote_purges.h"
 #include "controller/state/stored_subscriptions.h"
@@ -116,6 +118,56 @@ static struct string_array take_names(struct arena *arena, struct config_entry_a
     return names;
 }
 
+/* Under another name, the copy's staging topics get other names too. */
+static const char *name_of_staging(const struct choosing *c, const char *name, struct slice target)
+{
+    struct slice rest = slice_of_text(name);
+    const char *source = arena_text(c->arena, c->asked->name);
+    if (slice_equal(target, c->asked->name)) return arena_text(c->arena, rest);
+    bool has_prefix = slice_take_prefix(&rest, source);
+    return arena_printf(c->arena, "%.*s%s%.*s", (int)target.n, (const char *)target.at,
+                        has_prefix ? "" : ".", (int)rest.n, (const char *)rest.at);
+}
+
+/* A staging topic that still exists delivers to the restored topic by itself. */
+static void choose_staging(const struct choosing *c, const struct config_entry_array *configs,
+                           struct slice target)
+{
+    c->out->staging = arena_array(c->arena, configs->n, sizeof *c->out->staging);
+    for (uint32_t i = 0; i < configs->n; i++) {
+        struct uuid id;
+        struct remote_purge_row purge;
+        struct topic_definition d;
+        if (!kept_parts_staging_id(&configs->at[i], &id) ||
+            !query_remote_purge(c->store, id, &purge) ||
+            remote_purger_has_begun(c->opts->purger, id) ||
+            !query_topic_definition(c->store, c->arena, id, &d))
+            continue;
+        set_config(c->arena, &d.configs, STAGING_DELIVER_TO, arena_text(c->arena, target));
+        c->out->staging[c->out->staging_n++] =
+            (struct source_topic){ .row = { .topic_id = id,
+                                            .name = name_of_staging(c, purge.name, target),
+                                            .partitions = d.partitions,
+                                            .replication_wish = d.replication_wish },
+                                   .configs = d.configs };
+    }
+}
+
+/* Its purge begins when its deletion has ended. */
+static bool has_staging_in_deletion(const struct choosing *c,
+                                    const struct config_entry_array *configs)
+{
+    for (uint32_t i = 0; i < configs->n; i++) {
+        struct uuid id;
+        struct topic_row row;
+        if (kept_parts_staging_id(&configs->at[i], &id) &&
+            query_topic_by_id(c->store, c->arena, id, &row) == STATUS_OK &&
+            row.state != TOPIC_ACTIVE)
+            return true;
+    }
+    return false;
+}
+
 static enum status choose_copy(const struct choosing *c, struct slice target)
 {
     struct uuid source_id = c->asked->topic_id;
@@ -137,6 +189,9 @@ static enum status choose_copy(const struct choosing *c, struct slice target)
         d = guess_definition(c);
     else if (c->asked->partition >= d.partitions)
         return refuse(c, STATUS_NOT_FOUND, "the topic has no such partition");
+    if (has_staging_in_deletion(c, &d.configs))
+        return refuse(c, STATUS_NOT_READY, "the topic's staging topic is still being deleted");
+    if (c->asked->partition < 0) choose_staging(c, &d.configs, target);
     set_config(c->arena, &d.configs, TOPIC_TIERING, "true");
     /* The progress of a subscription is in its topic, so a new queue would get that whole log. */
     c->out->former_sources = take_names(c->arena, &d.configs, TOPIC_QUEUE_SUBSCRIPTIONS);
@@ -144,7 +199,10 @@ static enum status choose_copy(const struct choosing *c, struct slice target)
     if (queue_name_before(target, SNS_TOPIC_SUFFIX).n == 0)
         unset_config(&d.configs, SNS_SETTING_CREATED);
     c->out->restores_progress = store_feature_level(c->store) >= FEATURE_LEVEL_8;
-    if (!slice_equal(target, c->asked->name)) rename_queue_group(c->arena, &d.configs, target);
+    if (!slice_equal(target, c->asked->name))
+        rename_queue_group(c->arena, &d.configs, target);
+    else if (c->out->restores_progress)
+        c->out->queue_group = config_entries_value(&d.configs, TOPIC_QUEUE_GROUP);
     if (!c->out->restores_progress) hold_queue(c->arena, &d.configs);
     c->out->kind = TOPIC_CHOICE_COPY;
     c->out->topic = (struct source_topic){ .row = { .topic_id = source_id,

@@ -18,6 +18,11 @@ struct topic_choice {
     const struct topic_restore_plan *earlier; /* the target's latest restore, or NULL */
     /* The names at the other ends of the subscriptions that a copy lacks. */
     struct string_array former_sources, former_subscribers;
+    /* Of a deleted source: the staging topics that were deleted with it, in the form of `topic`. */
+    struct source_topic *staging;
+    size_t staging_n;
+    struct slice
+        queue_group; /* gets back the settings that were deleted with the source; empty: none */
     bool restores_progress; /* of the groups, from the backup of their offsets */
 };
 

@@ -1,9 +1,12 @@
 #include "controller/restore/topic_restore.h"
 
 #include "common/config/internal_topic.h"
+#include "common/config/staging_topic.h"
 #include "common/raft/host.h"
 #include "common/remote/bucket_node.h"
 #include "controller/restore/topic_choice.h"
+#include "controller/state/kept_parts.h"
+#include "controller/state/query_mirrors.h"
 #include "controller/state/remote_purges.h"
 
 static void drop_preview(struct topic_preview *p)
@@ -53,6 +56,19 @@ static bool has_progress(const struct cluster_restore_opts *o, const struct topi
     return true;
 }
 
+static bool has_staging_topics(const struct cluster_restore_opts *o, struct uuid topic_id,
+                               struct err *detail)
+{
+    struct uuid id = { 0 };
+    int64_t partitions;
+    while (query_next_staging_topic(restore_store(o), topic_id, &id, &partitions)) {
+        if (!restore_plan_fills(restore_store(o), id)) continue;
+        err_set(detail, "restoring the pending messages of its staging topics");
+        return false;
+    }
+    return true;
+}
+
 /* Sets `detail` unless the restore is complete or canceled. */
 static bool is_over(const struct topic_restore *r, const struct topic_restore_plan *plan,
                     struct arena *arena, struct err *detail)
@@ -71,7 +87,7 @@ static bool is_over(const struct topic_restore *r, const struct topic_restore_pl
         restore_progress_add(&progress, r->opts, &all[partition]);
     }
     if (progress.waiting != NULL) restore_progress_describe(&progress, r->opts, "records", detail);
-    return progress.waiting == NULL &&
+    return progress.waiting == NULL && has_staging_topics(r->opts, row.topic_id, detail) &&
            (plan->progress_since_ms == 0 || has_progress(r->opts, &row, arena, detail));
 }
 
@@ -155,6 +171,31 @@ static int64_t progress_since_ms(const struct cluster_restore_opts *o, struct uu
            2 * o->config->remote.delete_after_ms;
 }
 
+static struct restored_copy_array staging_copies(const struct topic_restore *r,
+                                                 const struct topic_choice *choice,
+                                                 const struct restore_target *target,
+                                                 struct restore_call *call)
+{
+    struct restored_copy_array copies = { .at = arena_array(&call->arena, choice->staging_n,
+                                                            sizeof *copies.at) };
+    for (const struct source_topic *t = choice->staging; copies.n < choice->staging_n; t++) {
+        struct topic_restore_plan plan = { .source_topic_id = t->row.topic_id,
+                                           .source_name = slice_of_text(t->row.name),
+                                           .skips_gaps = call->request->skips_gaps };
+        uint8_t random[sizeof(struct uuid)];
+        env_random(r->opts->env, &plan.nonce, sizeof plan.nonce);
+        env_random(r->opts->env, random, sizeof random);
+        plan.topic_id = staging_topic_id(uuid_from_random(random));
+        copies.at[copies.n++] =
+            (struct restored_copy){ .plan = plan,
+                                    .name = plan.source_name,
+                                    .replication_wish = t->row.replication_wish,
+                                    .configs = t->configs,
+                                    .partitions = restore_place(target, &call->arena, &t->row) };
+    }
+    return copies;
+}
+
 static void set_command(const struct topic_restore *r, const struct topic_choice *choice,
                         const struct restore_target *target, struct restore_call *call)
 {
@@ -185,15 +226,17 @@ static void set_command(const struct topic_restore *r, const struct topic_choice
     }
     env_random(r->opts->env, random, sizeof random);
     plan.topic_id = uuid_from_random(random);
-    call->command = (struct metadata_command){
-        .kind = METADATA_COMMAND_RESTORE_TOPIC,
-        .restore_topic = { .plan = plan,
-                           .name = slice_of_text(row.name),
-                           .created_ms = env_wall_ms(r->opts->env),
-                           .replication_wish = row.replication_wish,
-                           .configs = choice->topic.configs,
-                           .partitions = restore_place(target, &call->arena, &row) }
-    };
+    call->command =
+        (struct metadata_command){ .kind = METADATA_COMMAND_RESTORE_TOPIC,
+                                   .restore_topic = { .plan = plan,
+                                                      .name = slice_of_text(row.name),
+                                                      .created_ms = env_wall_ms(r->opts->env),
+                                                      .replication_wish = row.replication_wish,
+                                                      .configs = choice->topic.configs,
+                                                      .partitions =
+                                                          restore_place(target, &call->arena, &row),
+                                                      .queue_group = choice->queue_group } };
+    call->command.restore_topic.staging = staging_copies(r, choice, target, call);
 }
 
 /* ---- step 1 ---- */
@@ -238,6 +281,14 @@ static void omit_offline_brokers(const struct restore_target *target)
         target->brokers[i].usable &= !target->brokers[i].is_offline;
 }
 
+static bool can_place(const struct topic_choice *choice, const struct restore_target *target,
+                      struct err *why)
+{
+    for (size_t i = 0; i < choice->staging_n; i++)
+        if (!restore_can_place(&choice->staging[i], target, why)) return false;
+    return restore_can_place(&choice->topic, target, why);
+}
+
 static void describe_preview(const struct topic_restore *r, struct topic_choice *choice,
                              const struct restore_source *source, struct restore_call *call)
 {
@@ -251,25 +302,32 @@ static void describe_preview(const struct topic_restore *r, struct topic_choice 
     call->response.state = RESTORE_CLUSTER_STATE_READY;
     if (is_copy) {
         choice->topic.row.partitions = summary->partitions;
+        summary->unuploaded_offsets = kept_parts_unuploaded_offsets(&choice->topic.configs);
         p->former_sources = choice->former_sources;
         p->former_subscribers = choice->former_subscribers;
+        p->staging_topics.at =
+            arena_array(&call->arena, choice->staging_n, sizeof *p->staging_topics.at);
+        for (size_t i = 0; i < choice->staging_n; i++)
+            p->staging_topics.at[p->staging_topics.n++] =
+                slice_of_text(choice->staging[i].row.name);
     } else {
         omit_offline_brokers(&target);
         p->lost_partitions = choice->partitions;
         p->restored_end_offsets = source->preview.restored_end_offsets;
     }
     if (summary->kind == RESTORE_CLUSTER_TOPIC_KIND_STAGING)
-        p->obstacle = slice_of_text("a staging topic returns only with `flotilla cluster restore`");
+        p->obstacle =
+            slice_of_text("a staging topic returns only together with its deleted target");
     else if (summary->kind != RESTORE_CLUSTER_TOPIC_KIND_TIERED)
         p->obstacle = slice_of_text("the topic is not tiered");
-    else if (is_copy &&
-             (summary->offsets == 0 || call->request->topic->partition >= summary->partitions))
+    else if (is_copy && ((summary->offsets == 0 && choice->staging_n == 0) ||
+                         call->request->topic->partition >= summary->partitions))
         p->obstacle = slice_of_text("no record would return from the bucket");
     else if (call->request->action == RESTORE_CLUSTER_ACTION_START_TOPIC &&
              !are_equal(p->lost_partitions, call->request->topic->confirmed_partitions))
         p->obstacle =
             slice_of_text("other partitions are lost than in the preview; run the command again");
-    else if (!restore_can_place(&choice->topic, &target, &why))
+    else if (!can_place(choice, &target, &why))
         p->obstacle = arena_slice(&call->arena, slice_of_text(why.text));
     else
         set_command(r, choice, &target, call);

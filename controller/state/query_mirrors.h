@@ -95,5 +95,11 @@ static inline bool mirror_adopts_rules(const struct stored_mirror *m, int32_t fe
 /* False unless it is a staging topic whose target exists. */
 bool query_staging_target(struct store *s, struct arena *a, struct uuid topic_id,
                           struct topic_row *out);
+/* The staging topic with the lowest id above *id that delivers to the target. */
+bool query_next_staging_topic(struct store *s, struct uuid target_id, struct uuid *id,
+                              int64_t *partitions);
+/* The ids of all of them. */
+enum status query_staging_topics(struct store *s, struct arena *a, struct uuid target_id,
+                                 struct uuid_array *out);
 
 #endif

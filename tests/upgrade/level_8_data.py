@@ -5,8 +5,9 @@ The data of the earlier levels brings the authorization mode, the defaults of th
 deduplication ids, and the times of deletions. level_8_formats.py finds each format in the recorded files.
 
 A recording does not hold what only a recovery or a restore writes: `retention.paused`, the plan of a cluster's restore,
-and the count of a topic's restores in place. It has no note of a subscription's trimmed or unreadable records, and no
-intent with a delay. The original of a dead letter is only in a log, because its intent closes before a checkpoint.
+the purges that it takes over, and the count of a topic's restores in place. It has no note of a deleted topic's
+unuploaded offsets or of a subscription's trimmed or unreadable records, and no intent with a delay. The original of a
+dead letter is only in a log, because its intent closes before a checkpoint.
 
 `write` stores it, `observe` reads it without changing it, and `resume` finishes the work that `write` left open.
 The checks whose result depends on the time need servers whose clock is set relative to the manifest's `sent_ms`.
@@ -31,6 +32,7 @@ from wire import record_batch
 
 # The names begin with "tasks", because level_5_data.py allows alice to use those.
 FED, AUDITED, LETTERS, NEWS = (f"tasks-{name}" for name in ("fed", "audited", "letters.fifo", "news.fifo"))
+ERASED, REVIVED = "tasks-erased", "tasks-revived"
 GAP_OFFSETS = 10_000_000  # the smallest gap
 MANY_GROUPS = [f"department-{number:03}" for number in range(60)]  # more than the 700 bytes of level 7
 
@@ -193,8 +195,24 @@ def _write_group_starts(cluster: TestCluster) -> None:
     run(cluster, "group config grow* --lag-limit 36500d")
 
 
+def _assert_whole(cluster: TestCluster, queue: str) -> None:
+    _await_counts(cluster, queue, delayed=1)
+    assert AUDITED in _sqs(cluster, "GetQueueAttributes", queue, AttributeNames=["All"])["Attributes"]["RedrivePolicy"]
+
+
+def _write_deleted_queues(cluster: TestCluster) -> None:
+    """Both had a delayed message and a redrive policy. One has been restored."""
+    for queue in (ERASED, REVIVED):
+        _create(cluster, queue, Attributes=_policy(AUDITED))
+        _sqs(cluster, "SendMessage", queue, MessageBody="delayed", DelaySeconds=900)
+        run(cluster, f"queue delete {queue} --yes")
+    eventually("the queue is restored", lambda: run(cluster, f"topic restore {REVIVED} --yes"), PATIENCE_S, 1)
+    _assert_whole(cluster, REVIVED)
+
+
 def write(cluster: TestCluster) -> None:
     _write_subscriptions(cluster)
+    _write_deleted_queues(cluster)
     _write_sns_topic(cluster)
     _write_share_history(cluster)
     _write_awaited_topic(cluster)
@@ -341,6 +359,9 @@ def _restore_deleted_topic(cluster: TestCluster) -> None:
     done = cluster.run("topic", "restore", "lost", "--yes", *PATIENCE)
     assert done.returncode == 0 and f"queue subscribe {FED} lost" in done.stdout + done.stderr, done
     assert run(cluster, "consume lost") == ["before lost"]
+    run(cluster, f"topic restore {ERASED} --yes")
+    for queue in (ERASED, REVIVED):
+        _assert_whole(cluster, queue)
 
 
 def _resume_subscriptions(cluster: TestCluster) -> None:

@@ -30,6 +30,8 @@ EXPECTED = """
     command.found.authorization command.finish_delete.deleted_ms command.undelete_topic
     command.update_mirror.user_stamps.is_copy command.update_mirror.source_options command.update_mirror.user_key_ids
     command.steer_mirror.is_emptied command.restore_topic.plan.progress_since_ms
+    command.delete_topic.staging_ids command.delete_topic.queue_group
+    command.restore_topic.staging command.restore_topic.queue_group
     table.standby_stamps row.authorization row._authorization.options row._authorization.in.force
     row._authorization.gap.since.ms row._files.log.retention.ms row._files.tiering row._copied.tiering
     row._kept.flotilla.queue.group row._kept.loss.0 row._kept.loss.3 row.flotilla.fenced.by

@@ -52,6 +52,10 @@ static json_t *loss_of(const struct restore_cluster_topic *t)
         snprintf(expired, sizeof expired,
                  ", and the oldest %" PRIu64 " offsets, whose retention time has passed",
                  t->expired_offsets);
+    if (t->gaps == 0 && t->unuploaded_offsets > 0)
+        return json_sprintf("up to %" PRId64
+                            " offsets, which were not uploaded before the deletion%s",
+                            t->unuploaded_offsets, expired);
     if (t->gaps == 0)
         return json_sprintf("newer records, if not yet uploaded%s%s", expired, offsets);
     return json_sprintf("offsets %" PRIu64 " to %" PRIu64 " of partition %d, because an object is "
@@ -106,6 +110,11 @@ json_t *restore_topic_tree(const struct restore_cluster_preview *p)
     for (uint32_t i = 0; i < p->restored_end_offsets.n; i++)
         json_array_append_new(ends, json_integer(p->restored_end_offsets.at[i]));
     json_object_set_new(tree, "restored_end_offsets", ends);
+    json_t *staging = json_array();
+    for (uint32_t i = 0; i < p->staging_topics.n; i++)
+        json_array_append_new(staging, show_text(p->staging_topics.at[i]));
+    json_object_set_new(tree, "staging_topics", staging);
+    json_object_set_new(tree, "unuploaded_offsets", json_integer(p->topics.at->unuploaded_offsets));
     json_object_set_new(tree, "lost_subscriptions", lost_subscriptions(p));
     json_object_set_new(tree, "blocked_by", show_text(p->obstacle));
     return tree;
@@ -204,6 +213,12 @@ char *restore_topic_text(const struct restore_cluster_preview *p)
                  p->lost_partitions.at[i], p->restored_end_offsets.at[i]);
     text_add(&text, ".\n");
     add_topics(&text, p);
+    for (uint32_t i = 0; i < p->staging_topics.n; i++) {
+        json_t *name = show_text(p->staging_topics.at[i]);
+        text_add(&text, "\nIts pending messages return too, in the staging topic %s.\n",
+                 json_string_value(name));
+        json_decref(name);
+    }
     add_lost_subscriptions(&text, p);
     return text_take(&text);
 }

@@ -6,6 +6,7 @@
 #include "broker/partition/partition_gap.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
+#include "tests/sim/cluster/sim_operator.h"
 #include "tests/sim/cluster/tiered_cluster.h"
 
 #define SHORT_LOCAL_RETENTION "local.retention.ms", "500"
@@ -578,6 +579,19 @@ TEST(records_behind_an_open_transaction_count_as_lag_and_follow_its_end)
     await_upload(t, end_offset + 1);
     assert_int_equal(tiered_status(t).upload_lag_ms, 0);
     assert_string_equal(tiered_status(t).error, "");
+    tiered_free(t);
+}
+
+TEST(a_deletion_counts_the_records_behind_a_transaction_that_stays_open)
+{
+    struct tiered *t = tiered_new(&(struct tiered_opts){ .brokers = 1 });
+    struct sim_operator op = { t->f, .admin = t->admin };
+    tiered_append(t, (struct tiered_batch){ .transaction = 7 });
+    int64_t end_offset = tiered_produce(t, 0, 3);
+    json_t *deleted = operator_reads(&op, "topic delete " TIERED_TOPIC " --yes -o json");
+    assert_int_equal(json_integer_value(json_object_get(deleted, "unuploaded_offsets")),
+                     end_offset);
+    json_decref(deleted);
     tiered_free(t);
 }
 

@@ -121,6 +121,42 @@ TEST(a_bucket_that_fails_or_hangs_only_delays_a_deletion)
     }
 }
 
+TEST(the_deletion_and_the_restore_say_how_many_offsets_were_not_uploaded)
+{
+    begin_with_waiting_records(1, "delete");
+    require(HERE, "remote upload");
+    upload_objects("events", 2);
+    struct sim_operator op = { HERE->f, .admin = HERE->admin };
+    sim_bucket_options(bucket)->percent[SIM_BUCKET_FAIL] = 100;
+    json_t *deleted = operator_reads(&op, "topic delete events --yes -o json");
+    assert_int_equal(json_integer_value(json_object_get(deleted, "unuploaded_offsets")), 20);
+    json_decref(deleted);
+    sim_bucket_heal(bucket);
+    flotilla_run(HERE->f, PATIENCE_MS);
+    assert_int_equal(operator_runs(&op, "topic restore events --timeout 60s"), 6);
+    expect_words(slice_of_text(op.output), "up to 20 offsets");
+    assert_string_equal(readable(HERE, "events"), "[0,30)");
+}
+
+static enum sim_bucket_fault hold_writes_of(void *key, const struct sim_bucket_request *r)
+{
+    return r->verb == BUCKET_PUT && strstr(r->key, key) != NULL ? SIM_BUCKET_FAIL
+                                                                : SIM_BUCKET_NO_FAULT;
+}
+
+TEST(the_last_records_of_a_compacted_topic_wait_for_no_other_topic)
+{
+    begin_with_waiting_records(1, "compact");
+    create_tiered("other", "delete");
+    intercept(hold_writes_of, prefix_of("other"));
+    upload_objects("other", 1);
+    upload_objects("events", 1);
+    assert_in_range(time_deletion_ms(), 0, 3000);
+    flotilla_run(HERE->f, GRACE_MS);
+    require(HERE, "topic restore events --timeout 60s");
+    assert_string_equal(readable(HERE, "events"), "[0,40)");
+}
+
 TEST(a_partition_without_a_leader_only_delays_a_deletion)
 {
     begin_with_waiting_records(1, "delete");
@@ -175,12 +211,6 @@ TEST(a_cluster_that_is_lost_during_a_copy_keeps_the_deleted_source)
     flotilla_run(HERE->f, 2 * GRACE_MS);
     restore_admin_finish_topic(HERE, again);
     assert_string_equal(readable(HERE, "again"), "[0,30)");
-}
-
-static enum sim_bucket_fault hold_writes_of(void *key, const struct sim_bucket_request *r)
-{
-    return r->verb == BUCKET_PUT && strstr(r->key, key) != NULL ? SIM_BUCKET_FAIL
-                                                                : SIM_BUCKET_NO_FAULT;
 }
 
 /* The backup of the metadata tells of the deletion, or the marker, or both. */
@@ -424,6 +454,95 @@ TEST(simultaneous_copies_of_a_live_topic_have_the_progress_of_only_its_share_gro
     share_consumer_leave(&jobs_worker);
     expect_half_done_jobs("first");
     expect_half_done_jobs("second");
+}
+
+static void send_delayed(const char *queue, const char *body, int seconds)
+{
+    json_decref(sqs_ask(HERE, "SendMessage", queue,
+                        TEXT(",\"MessageBody\":\"%s\",\"DelaySeconds\":%d", body, seconds)));
+}
+
+static bool has_redrive_policy(const char *queue)
+{
+    json_t *response = sqs_ask(HERE, "GetQueueAttributes", queue, ",\"AttributeNames\":[\"All\"]");
+    bool has_policy =
+        json_object_get(json_object_get(response, "Attributes"), "RedrivePolicy") != NULL;
+    json_decref(response);
+    return has_policy;
+}
+
+/* Only the deletion uploads anything. "early" was delivered before it, and "late" was not.
+ * Returns the id of the queue's topic. */
+static const char *delete_queue_with_delayed_messages(uint64_t seed)
+{
+    struct flotilla_opts opts = story_options(1, 3);
+    opts.broker_sets[0] = "remote.upload_every=5m";
+    opts.controller_sets[2] = "remote.keep_deleted_topics=5m";
+    restore_story_begin_with(seed, opts);
+    sqs_do(HERE, "CreateQueue", "dead");
+    json_decref(sqs_ask(HERE, "CreateQueue", "mail",
+                        ",\"Attributes\":{\"RedrivePolicy\":\"{\\\"maxReceiveCount\\\":3,"
+                        "\\\"deadLetterTargetArn\\\":\\\"arn:aws:sqs:r:0:dead\\\"}\"}"));
+    send_delayed("mail", "early", 1);
+    send_delayed("mail", "late", 200);
+    flotilla_run(HERE->f, 3000);
+    const char *id = prefix_of("mail");
+    sqs_do(HERE, "DeleteQueue", "mail");
+    assert_null(cluster_group(flotilla_broker(HERE->f, 1)->cluster, slice_of_text("mail.sqs")));
+    return id;
+}
+
+/* Invariant: each delayed message arrives once, and not early. */
+static void expect_delayed_messages(const char *queue)
+{
+    assert_string_equal(sqs_work(HERE, queue, SQS_FINISHED), "early");
+    assert_string_equal(sqs_work(HERE, queue, SQS_FINISHED), "");
+    send_delayed(queue, "new", 1);
+    flotilla_run(HERE->f, 2000);
+    assert_string_equal(sqs_work(HERE, queue, SQS_FINISHED), "new");
+    flotilla_run(HERE->f, 200000);
+    assert_string_equal(sqs_work(HERE, queue, SQS_FINISHED), "late");
+    assert_string_equal(sqs_work(HERE, queue, SQS_FINISHED), "");
+}
+
+static void delete_and_restore_queue(void *arg, uint64_t seed)
+{
+    delete_queue_with_delayed_messages(seed);
+    flotilla_run(HERE->f, 2000);
+    assert_int_equal(start(of_topic("mail", NULL)).state, RESTORE_CLUSTER_STATE_RUNNING);
+    flotilla_run(HERE->f, draw(500));
+    crash_a_node();
+    restore_admin_finish_topic(HERE, of_topic("mail", NULL));
+    assert_true(has_redrive_policy("mail"));
+    expect_delayed_messages("mail");
+    restore_story_end(NULL);
+}
+
+TEST(deleted_queue_returns_with_its_delayed_messages_and_its_redrive_policy_despite_a_crash)
+{
+    sim_for_seeds(1, 2, delete_and_restore_queue, NULL);
+}
+
+TEST(deleted_queue_returns_beside_its_successor_with_its_delayed_messages)
+{
+    const char *deleted_id = delete_queue_with_delayed_messages(1);
+    sqs_do(HERE, "CreateQueue", "mail");
+    assert_false(has_redrive_policy("mail"));
+    require(HERE,
+            TEXT("topic restore mail --as post --topic-id %s --yes --timeout 60s", deleted_id));
+    expect_delayed_messages("post");
+    assert_string_equal(sqs_work(HERE, "mail", SQS_FINISHED), "");
+}
+
+TEST(queue_that_was_deleted_before_the_loss_of_its_cluster_returns_whole)
+{
+    delete_queue_with_delayed_messages(1);
+    flotilla_run(HERE->f, 15000);
+    lose_all_disks();
+    restore(HERE, REQUEST(START));
+    require(HERE, "topic restore mail --yes --timeout 60s");
+    assert_true(has_redrive_policy("mail"));
+    expect_delayed_messages("mail");
 }
 
 TEST(sqs_queue_returns_under_another_name_without_its_deleted_messages)

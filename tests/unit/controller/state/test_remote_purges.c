@@ -15,7 +15,8 @@ static void begin_at_level_3(struct fixture *f)
 static enum status set_purge(struct fixture *f, uint8_t id, int64_t due_ms)
 {
     struct metadata_command c = command_of(METADATA_COMMAND_SET_REMOTE_PURGE);
-    c.set_remote_purge = (struct metadata_command_set_remote_purge){ uuid_of(id), due_ms };
+    c.set_remote_purge =
+        (struct metadata_command_set_remote_purge){ uuid_of(id), .due_ms = due_ms };
     return apply(f, &c);
 }
 
