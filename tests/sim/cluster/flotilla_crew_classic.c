@@ -220,6 +220,8 @@ static void on_joined(struct kafka_request *r, enum status result, struct reader
     join_group_response_decode(body, r->version, &arena, &a);
     if (a.error_code == KAFKA_NONE || a.error_code == KAFKA_MEMBER_ID_REQUIRED)
         slice_to_text(a.member_id, m->id, sizeof m->id);
+    /* A repeated JoinGroup does not extend the time in which the member must send its SyncGroup. */
+    bool owes_sync = a.generation_id == m->generation && m->synced_generation != m->generation;
     if (a.generation_id != m->generation + 1) m->had = 0; /* others may have moved on in them */
     m->generation = a.generation_id;
     m->skips = a.skip_assignment;
@@ -236,7 +238,7 @@ static void on_joined(struct kafka_request *r, enum status result, struct reader
     }
     if (!obey(m, error)) return;
     who_joins_a_committed_generation_is_in_it(m);
-    m->sure_ms = m->sent_ms;
+    if (!owes_sync) m->sure_ms = m->sent_ms;
     if (m->instance != NULL && was_new) {
         m->joined_ms = c->taken_ms = sim_now_ms(c->sim);
         c->taken_asked_ms = m->sent_ms;
@@ -353,6 +355,7 @@ static void on_synced(struct kafka_request *r, enum status result, struct reader
     if (!obey(m, error)) return;
     nothing_is_committed_while_partitions_change_hands(m);
     m->mine = mine;
+    m->synced_generation = m->generation;
     c->is_taker_stored |= m->instance != NULL && m->joined_ms == c->taken_ms;
     m->heard_ms = m->sure_ms = m->sent_ms;
     m->busy_until_ms = 0;

@@ -89,11 +89,12 @@ struct hand {
     bool says_old_epoch;      /* modern: in the heartbeat that is under way */
 
     /* for the judge */
-    uint64_t found_ms;      /* since when it asks this coordinator */
-    uint64_t hung_until_ms; /* the last time */
-    uint64_t came_ms;       /* classic: when it sent its last JoinGroup */
-    uint64_t sure_ms;       /* it sent the last request then that found all well; 0: none did */
-    char gone_id[ID_SIZE];  /* that it had when it was last turned off */
+    uint64_t found_ms;         /* since when it asks this coordinator */
+    uint64_t hung_until_ms;    /* the last time */
+    int32_t synced_generation; /* classic: the last in which it got its assignment */
+    uint64_t came_ms;          /* classic: when it sent its last JoinGroup */
+    uint64_t sure_ms;          /* it sent the last request then that found all well; 0: none did */
+    char gone_id[ID_SIZE];     /* that it had when it was last turned off */
     uint64_t gone_ms;
 };
 
