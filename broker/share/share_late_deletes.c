@@ -10,17 +10,35 @@ enum {
     LISTED_MS = 6 * 3600 * 1000, /* if too few deletions follow to end another period */
 };
 
-void share_late_deletes_note(struct share_late_deletes *l, bool is_late, uint64_t now_ms)
+void share_late_deletes_note(struct share_late_deletes *l, int64_t offset, int32_t attempt,
+                             int32_t deliveries, uint64_t now_ms)
 {
     struct share_delete_counts *c = &l->running;
     if (l->began_ms == 0) l->began_ms = now_ms;
     if (now_ms - l->began_ms >= PERIOD_MS_MIN && c->all >= PERIOD_DELETES_MIN) {
         bool is_bad = c->late >= LATE_MIN && c->late * 100 >= c->all * LATE_PERCENT_MIN;
-        *l = (struct share_late_deletes){ now_ms, .ended = *c,
-                                          .bad_periods_n = is_bad ? l->bad_periods_n + 1 : 0 };
+        l->began_ms = now_ms;
+        l->ended = *c;
+        l->bad_periods_n = is_bad ? l->bad_periods_n + 1 : 0;
+        *c = (struct share_delete_counts){ 0 };
     }
     c->all++;
-    c->late += is_late;
+    c->late += attempt < deliveries;
+    if (attempt == deliveries && deliveries > 1)
+        l->redelivered[l->next_redelivered++ % SHARE_REDELIVERED_MAX] =
+            (struct share_redelivered){ offset, deliveries };
+}
+
+/* A deletion that a client merely repeats has the handle of the last delivery. */
+void share_late_deletes_note_finished(struct share_late_deletes *l, int64_t offset, int32_t attempt)
+{
+    for (struct share_redelivered *r = l->redelivered; r < l->redelivered + SHARE_REDELIVERED_MAX;
+         r++) {
+        if (r->offset != offset || attempt >= r->deliveries) continue;
+        r->deliveries = 0;
+        l->running.all++;
+        l->running.late++;
+    }
 }
 
 struct share_delete_counts share_late_deletes_lasting(const struct share_late_deletes *l,

@@ -139,11 +139,15 @@ enum share_queue_progress share_queue_change(struct share_delivery *d,
         struct share_record *r = NULL;
         results[i].outcome =
             has_expired(d, lease) ? QUEUE_OUTCOME_EXPIRED : resolve(d, q->action, lease, &r);
+        if (r == NULL && q->action == QUEUE_ACTION_DELETE &&
+            results[i].outcome == QUEUE_OUTCOME_DONE)
+            share_late_deletes_note_finished(&d->late_deletes, lease->offset,
+                                             lease->delivery_count);
         if (r == NULL) continue;
         progress = SHARE_QUEUE_WRITTEN;
         if (q->action == QUEUE_ACTION_DELETE) {
-            share_late_deletes_note(&d->late_deletes, lease->delivery_count < r->failed_deliveries,
-                                    env_now_ms(share_env(d)));
+            share_late_deletes_note(&d->late_deletes, lease->offset, lease->delivery_count,
+                                    r->failed_deliveries, env_now_ms(share_env(d)));
             share_delivery_finish(d, r);
             share_count(d, (enum share_counter)SHARE_ACK_ACCEPT, 1);
         } else {

@@ -212,22 +212,50 @@ TEST(the_sender_to_a_deleted_queue_is_listed_with_the_advice_to_create_it)
     served_cluster_free(&cluster);
 }
 
+enum { DELETION_SIZE = 400 };
+
+static void receive_job(char deletion[DELETION_SIZE])
+{
+    succeed("ReceiveMessage", "{" JOBS ",'WaitTimeSeconds':5}");
+    const char *handle = strstr(response, "'ReceiptHandle':'");
+    assert_non_null(handle);
+    int handle_bytes = (int)(strchr(handle + strlen("'ReceiptHandle':'"), '\'') + 1 - handle);
+    snprintf(deletion, DELETION_SIZE, "{" JOBS ",%.*s}", handle_bytes, handle);
+}
+
 /* One job a minute. A late one is received again before its first worker deletes it. */
 static void run_jobs(int jobs, int late_every)
 {
     for (int i = 1; i <= jobs; i++) {
-        char deletion[400];
+        char deletion[DELETION_SIZE];
         succeed("SendMessage", "{" JOBS ",'MessageBody':'a'}");
-        succeed("ReceiveMessage", "{" JOBS ",'WaitTimeSeconds':5}");
-        const char *handle = strstr(response, "'ReceiptHandle':'");
-        assert_non_null(handle);
-        int handle_bytes = (int)(strchr(handle + strlen("'ReceiptHandle':'"), '\'') + 1 - handle);
-        snprintf(deletion, sizeof deletion, "{" JOBS ",%.*s}", handle_bytes, handle);
+        receive_job(deletion);
         flotilla_run(cluster.f, 45000);
         if (i % late_every == 0) succeed("ReceiveMessage", "{" JOBS ",'WaitTimeSeconds':5}");
         succeed("DeleteMessage", deletion);
         flotilla_run(cluster.f, 15000);
     }
+}
+
+TEST(a_slow_worker_that_deletes_after_a_quick_one_is_a_finding_but_a_repeated_deletion_is_none)
+{
+    begin(1);
+    struct sim_operator op = { cluster.f, .admin = cluster.admin };
+    succeed("CreateQueue", PLAIN);
+    for (int has_slow_worker = 0; has_slow_worker <= 1; has_slow_worker++) {
+        for (int i = 0; i < 17; i++) {
+            char slow[DELETION_SIZE], quick[DELETION_SIZE];
+            succeed("SendMessage", "{" JOBS ",'MessageBody':'a'}");
+            receive_job(slow);
+            flotilla_run(cluster.f, 45000);
+            receive_job(quick);
+            succeed("DeleteMessage", quick);
+            succeed("DeleteMessage", has_slow_worker ? slow : quick);
+            flotilla_run(cluster.f, 15000);
+        }
+        assert_int_equal(operator_sees(&op, FINDING_QUEUE_JOBS_REPEATED), has_slow_worker);
+    }
+    served_cluster_free(&cluster);
 }
 
 TEST(late_deletions_are_a_finding_only_while_they_are_frequent_and_last)
