@@ -614,7 +614,8 @@ TEST(restored_topic_skips_the_offsets_that_were_not_uploaded)
     outrun_the_uploads();
     assert_int_equal(kafka_delete_topic(HERE->client, "t", PATIENCE_MS, NULL), 0);
     intercept(NULL, NULL);
-    require(HERE, "topic restore t --yes --timeout 60s");
+    struct sim_operator op = { HERE->f, .admin = HERE->admin };
+    assert_int_equal(operator_runs(&op, "topic restore t --yes --timeout 60s"), 6);
     expect_new_records(HERE, 40);
 }
 
