@@ -10,6 +10,7 @@ import subprocess
 import sys
 from dataclasses import dataclass, field
 from pathlib import Path
+from results import locked
 from servers.apache_kafka import jars
 from cluster import WITH_PROXY, build_bin
 
@@ -171,7 +172,8 @@ ALWAYS = ("kcat", "librdkafka", "python3-kafka")  # Debian's own
 
 def client(name):
     """Ready to run, or Missing."""
-    made = CLIENTS[name]()
+    with locked(built("")):  # the gate's checks install the same clients at the same time
+        made = CLIENTS[name]()
     made.name = name
     made.title += ", KIP-848" if made.environment == NEXT else ""
     return made
