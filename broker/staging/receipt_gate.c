@@ -115,13 +115,32 @@ static void ask(struct receipt_gate *g, const struct cluster_topic *target)
     leader_call_start(g->opts->channel, &g->call, buf_new(NULL, 0));
 }
 
+/* `flotilla topic restore --as` gives the target another name than the receipts have. */
+static struct slice name_of_target(const struct receipt_gate *g, const struct staging_receipt *r)
+{
+    const struct cluster *cluster = g->opts->cluster;
+    const struct rlog_id *id = &partition_spec(g->partition)->id;
+    const struct cluster_topic *own = cluster_topic_by_id(cluster, id->topic_id);
+    const struct cluster_topic *target =
+        own != NULL && own->staging_target != NULL
+            ? cluster_topic_by_name(cluster, slice_of_text(own->staging_target))
+            : NULL;
+    const struct topic_restore_plan *plan =
+        target != NULL ? cluster_restore_of_partition(cluster, target->topic_id, id->partition)
+                       : NULL;
+    return plan != NULL && slice_equal(plan->source_name, r->target) ? slice_of_text(target->name)
+                                                                     : r->target;
+}
+
 /* NULL if the target's records do not come to this cluster. */
 static const struct cluster_topic *find_target(const struct receipt_gate *g,
                                                const struct staging_receipt *r)
 {
-    const struct cluster_topic *t = cluster_topic_by_name(g->opts->cluster, r->target);
+    const struct cluster_topic *t = cluster_topic_by_name(g->opts->cluster, name_of_target(g, r));
     if (t == NULL || t->partitions_n == 0) return NULL;
     if (cluster_restore_id(g->opts->cluster) != 0) return t->config.is_tiered ? t : NULL;
+    int32_t partition = partition_spec(g->partition)->id.partition % (int32_t)t->partitions_n;
+    if (cluster_restore_of_partition(g->opts->cluster, t->topic_id, partition) != NULL) return t;
     return t->mirror != NULL && !t->mirror->is_source_deleted ? t : NULL;
 }
 

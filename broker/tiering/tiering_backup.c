@@ -32,6 +32,14 @@ struct upload_progress tiering_upload_progress(const struct tiering_service *s, 
     };
 }
 
+void tiering_seal(struct partition *p)
+{
+    enum { SEAL_MS = 10000 };
+    if (!partition_spec(p)->config.is_tiered) return;
+    struct tiered_partition *tp = partition_extension_attach(p, EXTENSION_TIERING);
+    tp->sealed_until_ms = env_now_ms(tiered_env(tp)) + SEAL_MS;
+}
+
 bool tiering_hurry_before_trim(struct partition *p, uint64_t offset)
 {
     const struct tiered_partition *tp = partition_extension(p, EXTENSION_TIERING);

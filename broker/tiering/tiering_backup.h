@@ -30,6 +30,8 @@ void tiering_note_compacted_ends(struct tiering_service *s);
 void tiering_open_compacted_ends(struct tiering_service *s);
 /* For a topic that is about to be deleted, whose records cannot wait for those of other topics. */
 void tiering_skip_compacted_wait(struct partition *p);
+/* For the same: the leader rejects writes for ten seconds, so that its last upload is complete. */
+void tiering_seal(struct partition *p);
 
 /* Works on the job. Returns false unless this replica serves as the leader of a tiered partition. The
  * texts are valid in this iteration of the event loop. */

@@ -92,6 +92,7 @@ struct tiered_partition {
     bool is_read_rejected; /* the store has rejected the latest download that failed */
     char *restore_loss;    /* what the manifest says was lost in a restore, or NULL */
     uint64_t restore_lost_offsets;
+    uint64_t sealed_until_ms; /* see tiering_seal */
 };
 
 /* Exponential backoff after a failed request, with the reason. All zeros means no failure. */

@@ -157,6 +157,9 @@ static void follow_settings_soon(struct tiering_service *s);
 
 static enum status check_writable(void *service, const struct partition *p)
 {
+    const struct tiered_partition *tp = partition_extension(p, EXTENSION_TIERING);
+    if (tp != NULL && tp->sealed_until_ms != 0 && env_now_ms(tiered_env(tp)) < tp->sealed_until_ms)
+        return STATUS_UNAVAILABLE;
     if (!needs_gap(service, p))
         return tiering_is_restoring(service, p) ? STATUS_UNAVAILABLE : STATUS_OK;
     follow_settings_soon(service); /* in case the proposal of the gap has failed */

@@ -84,7 +84,8 @@ static void ask_leader(struct feed_survey *s, const char *name, int32_t *leaders
                                       .wants_feeds = true,
                                       .metadata_version = (int64_t)s->metadata_version,
                                       .feed_queue_id = s->queue_id,
-                                      .wants_upload = s->wants_upload };
+                                      .wants_upload = s->wants_upload,
+                                      .wants_seal = s->wants_seal };
     struct leader_question *question = arena_alloc(&s->arena, sizeof *question);
     struct writer w;
     question->survey = s;

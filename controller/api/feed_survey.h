@@ -17,6 +17,7 @@ struct feed_survey {
     struct uuid queue_id; /* zero: all subscribers */
     uint64_t timeout_ms;  /* no round begins later */
     bool wants_upload;    /* the leaders upload at once, and report how far they are */
+    bool wants_seal;      /* they also reject writes for a while (topic_seal.h) */
     /* Runs after each round. NULL stands for feed_survey_is_complete. */
     bool (*has_enough)(struct feed_survey *s);
     /* Runs exactly once, never from inside the start. TIMED_OUT, NOT_LEADER, or NOT_FOUND if the topic is

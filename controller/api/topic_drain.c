@@ -16,7 +16,6 @@ enum { UPLOAD_MS = 15000 };
 
 struct drained_upload {
     int64_t target; /* the offset that it must reach, or -1 until a leader has told it */
-    int64_t left;   /* when a leader last answered */
     bool is_done;
 };
 
@@ -42,19 +41,16 @@ struct drain {
     size_t uploads_left;
     uint64_t started_ms, moved_ms;
     struct admin_outcome outcome;
-    topic_drain_cb *on_done;
+    void (*on_done)(void *arg, struct admin_outcome outcome);
     void *arg;
 };
 
 static void end_drain(struct drain *take_d)
 {
     struct drain d = *take_d;
-    int64_t unuploaded_offsets = 0;
-    for (int32_t i = 0; d.uploads != NULL && i < d.topic.partitions; i++)
-        unuploaded_offsets += d.uploads[i].left;
     free(take_d);
     arena_close(&d.arena);
-    d.on_done(d.arg, d.outcome, unuploaded_offsets);
+    d.on_done(d.arg, d.outcome);
 }
 
 /* ---- step 2 ---- */
@@ -114,10 +110,6 @@ static void on_drained(struct feed_survey *s, enum status result)
                                 "The topic was not deleted, because its subscriptions are still "
                                 "forwarding earlier records to their queues. Try again.");
     for (size_t i = 0; result == STATUS_OK && i < d->n; i++) note_loss(&d->queues[i]);
-    if (result == STATUS_OK && d->uploads_left > 0)
-        TRACE_WARN(d->call->controller->env->trace,
-                   "deleting a topic before its last records are uploaded topic=%s partitions=%zu",
-                   d->topic.name, d->uploads_left);
     if (d->waiting == 0) end_drain(d);
 }
 
@@ -147,8 +139,7 @@ static bool awaits_uploads(struct drain *d, uint64_t now_ms)
         if (p->offset < 0 || u->is_done) continue;
         /* Acknowledged records behind an open transaction are uploaded when that has ended. */
         if (u->target < 0) u->target = p->offset;
-        u->left = max_i64(u->target - p->uploaded_offset, 0);
-        u->is_done = u->left == 0;
+        u->is_done = p->uploaded_offset >= u->target;
         d->uploads_left -= u->is_done;
         is_uploading |= !u->is_done && !p->is_upload_failing;
     }
@@ -183,23 +174,26 @@ static void init_queue(struct drain *d, struct drained_queue *q, const struct su
 }
 
 /* A broker of 0.7.0 would not report its uploads. */
+bool topic_drain_uploads(struct admin_call *c, const struct topic_row *topic)
+{
+    struct store *store = metadata_group_store(c->controller->metadata);
+    struct topic_row target; /* decides whether a staging topic is uploaded */
+    if (!query_staging_target(store, c->arena, topic->topic_id, &target)) target = *topic;
+    struct topic_config config = topic_settings_stored_config(c, target.topic_id);
+    return config.is_tiered && !config.is_upload_disabled && !topic->is_internal &&
+           target.state == TOPIC_ACTIVE && store_feature_level(store) >= FEATURE_LEVEL_8;
+}
+
 static void init_uploads(struct drain *d)
 {
-    struct store *store = metadata_group_store(d->call->controller->metadata);
-    struct topic_row target; /* decides whether a staging topic is uploaded */
-    if (!query_staging_target(store, &d->arena, d->topic.topic_id, &target)) target = d->topic;
-    struct topic_config config = topic_settings_stored_config(d->call, target.topic_id);
-    if (!config.is_tiered || config.is_upload_disabled || d->topic.is_internal ||
-        store_feature_level(store) < FEATURE_LEVEL_8)
-        return;
+    if (!topic_drain_uploads(d->call, &d->topic)) return;
     d->uploads_left = (size_t)d->topic.partitions;
     d->uploads = arena_array(&d->arena, d->uploads_left, sizeof *d->uploads);
-    for (size_t i = 0; i < d->uploads_left; i++)
-        d->uploads[i] = (struct drained_upload){ .target = -1 };
+    for (size_t i = 0; i < d->uploads_left; i++) d->uploads[i].target = -1;
 }
 
 void topic_drain_start(struct admin_call *c, const struct topic_row *topic, int32_t timeout_ms,
-                       topic_drain_cb *on_done, void *arg)
+                       void (*on_done)(void *arg, struct admin_outcome outcome), void *arg)
 {
     struct drain *d = malloc(sizeof *d);
     ASSERT(d != NULL);

@@ -6,7 +6,7 @@
  *
  * If a subscription still moves when the request's time is over, the deletion fails, and nothing is lost.
  * Uploads never fail a deletion. They get 15 seconds, or five if they fail or their partitions have no leader.
- * The caller learns how many offsets they have left out.
+ * What arrives meanwhile is left to topic_seal.h.
  *
  * Used only on the event loop. It lives in the request's arena. */
 #ifndef FLOTILLA_CONTROLLER_API_TOPIC_DRAIN_H
@@ -15,10 +15,11 @@
 #include "controller/api/admin.h"
 #include "controller/state/query.h"
 
-typedef void topic_drain_cb(void *arg, struct admin_outcome outcome, int64_t unuploaded_offsets);
+/* Whether the topic's last records go to the bucket. */
+bool topic_drain_uploads(struct admin_call *c, const struct topic_row *topic);
 
 /* on_done runs exactly once, and from inside if the topic has neither subscribers nor uploads. */
 void topic_drain_start(struct admin_call *c, const struct topic_row *topic, int32_t timeout_ms,
-                       topic_drain_cb *on_done, void *arg);
+                       void (*on_done)(void *arg, struct admin_outcome outcome), void *arg);
 
 #endif

@@ -24,6 +24,7 @@
 #include "controller/restore/restore_access.h"
 #include "controller/state/backup_task.h"
 #include "controller/state/group_configs.h"
+#include "controller/state/kept_parts.h"
 #include "controller/state/query_mirrors.h"
 #include "controller/state/remote_purges.h"
 #include "controller/state/restore_state.h"
@@ -299,6 +300,24 @@ static void add_deleted(struct restore_source *s, struct uuid topic_id, const ch
     ARRAY_APPEND(&s->deleted_topics, (struct deleted_source_topic){ topic_id, kept });
 }
 
+/* The backup is older than the deletion, which has noted the topic's staging topics (kept_parts.h). */
+static struct config_entry_array with_staging_notes(struct restore_source *s,
+                                                    const struct source_topic *target)
+{
+    ARRAY_OF(struct config_entry) all = { 0 };
+    for (uint32_t i = 0; i < target->configs.n; i++) ARRAY_APPEND(&all, target->configs.at[i]);
+    for (const struct source_topic *t = s->topics; t < s->topics + s->topics_n; t++)
+        if (is_staging_topic(t->row.topic_id) &&
+            slice_equal_text(config_entries_value(&t->configs, STAGING_DELIVER_TO),
+                             target->row.name))
+            ARRAY_APPEND(&all, kept_parts_staging_note(&s->arena, (uint32_t)(t - s->topics),
+                                                       t->row.topic_id));
+    struct config_entry_array out = { .at = arena_array(&s->arena, all.n, sizeof *out.at) };
+    for (; out.n < all.n; out.n++) out.at[out.n] = all.at[out.n];
+    ARRAY_FREE(&all);
+    return out;
+}
+
 /* The marker is the topic's last key. Undoing a deletion is a reason to choose an older backup. */
 static void note_deletion(struct restore_source *s, struct uuid topic_id)
 {
@@ -321,7 +340,7 @@ static void note_deletion(struct restore_source *s, struct uuid topic_id)
         add_deleted(s, topic_id, t->row.name,
                     &(struct topic_definition){ .partitions = t->row.partitions,
                                                 .replication_wish = t->row.replication_wish,
-                                                .configs = t->configs });
+                                                .configs = with_staging_notes(s, t) });
     } else {
         add_deleted(s, topic_id, NULL, NULL);
     }
@@ -766,6 +785,10 @@ struct restore_source *restore_source_of_topic(const struct restore_source_opts 
     s->topics = arena_alloc(&s->arena, sizeof *s->topics);
     s->topics[s->topics_n++] = *topic;
     summarize(s, s->topics);
+    if (topic->is_deleted_staging) {
+        s->topics->summary.kind = RESTORE_CLUSTER_TOPIC_KIND_TIERED;
+        s->topics->retention_ms = -1;
+    }
     s->topics->row.name = arena_text(&s->arena, s->topics->summary.name);
     s->topics->configs = (struct config_entry_array){ 0 };
     uuid_to_text(topic->row.topic_id, id);

@@ -26,7 +26,8 @@ struct source_topic {
     struct restore_cluster_topic summary;
     /* Its retention follows share groups that only the backups of offsets name. */
     bool follows_share_groups;
-    bool has_new_gap; /* that no earlier restore has accepted */
+    bool is_deleted_staging; /* that is restored by itself, beside its tiered target */
+    bool has_new_gap;        /* that no earlier restore has accepted */
 };
 
 struct deleted_source_topic {

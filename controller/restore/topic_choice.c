@@ -11,6 +11,7 @@
 #include "controller/state/query_mirrors.h"
 #include "controller/state/remote_purges.h"
 #include "controller/state/stored_subscriptions.h"
+#include "controller/state/topic_defaults.h"
 #include "proto/config_entries.h"
 
 enum { NAMESAKES_MAX = 8 };
@@ -129,43 +130,102 @@ static const char *name_of_staging(const struct choosing *c, const char *name, s
                         has_prefix ? "" : ".", (int)rest.n, (const char *)rest.at);
 }
 
-/* A staging topic that still exists delivers to the restored topic by itself. */
-static void choose_staging(const struct choosing *c, const struct config_entry_array *configs,
-                           struct slice target)
+static enum status add_staging(const struct choosing *c, struct uuid id, const char *name,
+                               struct slice target)
 {
-    c->out->staging = arena_array(c->arena, configs->n, sizeof *c->out->staging);
-    for (uint32_t i = 0; i < configs->n; i++) {
-        struct uuid id;
-        struct remote_purge_row purge;
-        struct topic_definition d;
-        if (!kept_parts_staging_id(&configs->at[i], &id) ||
-            !query_remote_purge(c->store, id, &purge) ||
-            remote_purger_has_begun(c->opts->purger, id) ||
-            !query_topic_definition(c->store, c->arena, id, &d))
-            continue;
-        set_config(c->arena, &d.configs, STAGING_DELIVER_TO, arena_text(c->arena, target));
-        c->out->staging[c->out->staging_n++] =
-            (struct source_topic){ .row = { .topic_id = id,
-                                            .name = name_of_staging(c, purge.name, target),
-                                            .partitions = d.partitions,
-                                            .replication_wish = d.replication_wish },
-                                   .configs = d.configs };
-    }
+    struct topic_definition d;
+    struct topic_row other;
+    const char *new_name = name_of_staging(c, name, target);
+    if (!query_topic_definition(c->store, c->arena, id, &d)) return STATUS_OK;
+    if (!topic_name_is_valid(slice_of_text(new_name)))
+        return refuse(
+            c, STATUS_INVALID,
+            "the name leaves no room for that of the topic's staging topic; choose a shorter one");
+    if (query_topic_by_name(c->store, c->arena, slice_of_text(new_name), &other) == STATUS_OK)
+        return refuse(
+            c, STATUS_EXISTS,
+            arena_printf(
+                c->arena,
+                "topic %s exists, and the pending messages need that name. Delete it, or choose another name with --as",
+                new_name));
+    set_config(c->arena, &d.configs, STAGING_DELIVER_TO, arena_text(c->arena, target));
+    c->out->staging[c->out->staging_n++] =
+        (struct source_topic){ .row = { .topic_id = id,
+                                        .name = new_name,
+                                        .partitions = d.partitions,
+                                        .replication_wish = d.replication_wish },
+                               .configs = d.configs };
+    return STATUS_OK;
 }
 
-/* Its purge begins when its deletion has ended. */
-static bool has_staging_in_deletion(const struct choosing *c,
-                                    const struct config_entry_array *configs)
+/* One that still exists delivers to the restored topic by itself. */
+static enum status add_deleted_staging(const struct choosing *c, struct uuid id,
+                                       struct slice target)
 {
-    for (uint32_t i = 0; i < configs->n; i++) {
-        struct uuid id;
-        struct topic_row row;
-        if (kept_parts_staging_id(&configs->at[i], &id) &&
-            query_topic_by_id(c->store, c->arena, id, &row) == STATUS_OK &&
-            row.state != TOPIC_ACTIVE)
-            return true;
-    }
-    return false;
+    struct topic_row row;
+    struct remote_purge_row purge;
+    if (query_topic_by_id(c->store, c->arena, id, &row) == STATUS_OK)
+        return row.state == TOPIC_ACTIVE
+                   ? STATUS_OK
+                   : refuse(c, STATUS_NOT_READY,
+                            "the topic's staging topic is still being deleted");
+    if (!query_remote_purge(c->store, id, &purge) || remote_purger_has_begun(c->opts->purger, id))
+        return STATUS_OK;
+    return add_staging(c, id, purge.name, target);
+}
+
+/* Of a live source, only an SQS queue's is copied. Other staging topics have producers of their own. */
+static enum status choose_staging(const struct choosing *c, struct uuid source_id,
+                                  const struct config_entry_array *configs, struct slice target)
+{
+    struct topic_row own, its_target;
+    struct uuid id;
+    const char *own_name =
+        arena_printf(c->arena, "%s" SQS_STAGING_SUFFIX, arena_text(c->arena, c->asked->name));
+    enum status s = STATUS_OK;
+    if (c->asked->partition >= 0 || store_feature_level(c->store) < FEATURE_LEVEL_8) return s;
+    c->out->staging = arena_array(c->arena, configs->n + (size_t)1, sizeof *c->out->staging);
+    if (query_topic_by_name(c->store, c->arena, slice_of_text(own_name), &own) == STATUS_OK &&
+        query_staging_target(c->store, c->arena, own.topic_id, &its_target) &&
+        uuid_equal(its_target.topic_id, source_id) && its_target.state == TOPIC_ACTIVE)
+        s = add_staging(c, own.topic_id, own_name, target);
+    for (uint32_t i = 0; i < configs->n && s == STATUS_OK; i++)
+        if (kept_parts_staging_id(&configs->at[i], &id)) s = add_deleted_staging(c, id, target);
+    return s;
+}
+
+static bool topic_is_tiered(const struct choosing *c, struct uuid topic_id)
+{
+    struct topic_definition d;
+    if (!query_topic_definition(c->store, c->arena, topic_id, &d)) return false;
+    struct slice own = config_entries_value(&d.configs, TOPIC_TIERING);
+    return own.n > 0 ? slice_equal_text(own, "true")
+                     : tiering_default_of(c->store) == TIERING_DEFAULT_ON;
+}
+
+/* A copy of a live staging topic would deliver each message again. */
+static enum status check_lone_staging(const struct choosing *c, struct uuid id,
+                                      const struct topic_definition *d)
+{
+    struct topic_row row;
+    struct slice target = config_entries_value(&d->configs, STAGING_DELIVER_TO);
+    if (query_topic_by_id(c->store, c->arena, id, &row) == STATUS_OK)
+        return refuse(c, row.state == TOPIC_ACTIVE ? STATUS_CONFLICT : STATUS_NOT_READY,
+                      "a staging topic can be restored only after its deletion");
+    if (store_feature_level(c->store) < FEATURE_LEVEL_8 || target.n == 0 ||
+        c->asked->partition >= 0)
+        return refuse(c, STATUS_CONFLICT,
+                      "this staging topic returns only with `flotilla cluster restore`");
+    if (query_topic_by_name(c->store, c->arena, target, &row) != STATUS_OK ||
+        row.state != TOPIC_ACTIVE || row.partitions != d->partitions ||
+        !topic_is_tiered(c, row.topic_id))
+        return refuse(
+            c, STATUS_CONFLICT,
+            arena_printf(
+                c->arena,
+                "a staging topic needs its target %s, tiered and with partitions=%d; restore that first",
+                arena_text(c->arena, target), (int)d->partitions));
+    return STATUS_OK;
 }
 
 static enum status choose_copy(const struct choosing *c, struct slice target)
@@ -189,16 +249,17 @@ static enum status choose_copy(const struct choosing *c, struct slice target)
         d = guess_definition(c);
     else if (c->asked->partition >= d.partitions)
         return refuse(c, STATUS_NOT_FOUND, "the topic has no such partition");
-    if (has_staging_in_deletion(c, &d.configs))
-        return refuse(c, STATUS_NOT_READY, "the topic's staging topic is still being deleted");
-    if (c->asked->partition < 0) choose_staging(c, &d.configs, target);
-    set_config(c->arena, &d.configs, TOPIC_TIERING, "true");
+    bool is_staging = is_staging_topic(source_id);
+    s = is_staging ? check_lone_staging(c, source_id, &d)
+                   : choose_staging(c, source_id, &d.configs, target);
+    if (s != STATUS_OK) return s;
+    if (!is_staging) set_config(c->arena, &d.configs, TOPIC_TIERING, "true");
     /* The progress of a subscription is in its topic, so a new queue would get that whole log. */
     c->out->former_sources = take_names(c->arena, &d.configs, TOPIC_QUEUE_SUBSCRIPTIONS);
     c->out->former_subscribers = take_names(c->arena, &d.configs, FORMER_SUBSCRIBERS_SETTING);
     if (queue_name_before(target, SNS_TOPIC_SUFFIX).n == 0)
         unset_config(&d.configs, SNS_SETTING_CREATED);
-    c->out->restores_progress = store_feature_level(c->store) >= FEATURE_LEVEL_8;
+    c->out->restores_progress = !is_staging && store_feature_level(c->store) >= FEATURE_LEVEL_8;
     if (!slice_equal(target, c->asked->name))
         rename_queue_group(c->arena, &d.configs, target);
     else if (c->out->restores_progress)
@@ -209,7 +270,8 @@ static enum status choose_copy(const struct choosing *c, struct slice target)
                                                     .name = arena_text(c->arena, target),
                                                     .partitions = d.partitions,
                                                     .replication_wish = d.replication_wish },
-                                           .configs = d.configs };
+                                           .configs = d.configs,
+                                           .is_deleted_staging = is_staging };
     c->out->partitions.at = arena_alloc(c->arena, sizeof(int32_t));
     if (c->asked->partition >= 0)
         c->out->partitions.at[c->out->partitions.n++] = c->asked->partition;

@@ -226,6 +226,7 @@ static void set_command(const struct topic_restore *r, const struct topic_choice
     }
     env_random(r->opts->env, random, sizeof random);
     plan.topic_id = uuid_from_random(random);
+    if (is_staging_topic(row.topic_id)) plan.topic_id = staging_topic_id(plan.topic_id);
     call->command =
         (struct metadata_command){ .kind = METADATA_COMMAND_RESTORE_TOPIC,
                                    .restore_topic = { .plan = plan,
@@ -316,8 +317,8 @@ static void describe_preview(const struct topic_restore *r, struct topic_choice 
         p->restored_end_offsets = source->preview.restored_end_offsets;
     }
     if (summary->kind == RESTORE_CLUSTER_TOPIC_KIND_STAGING)
-        p->obstacle =
-            slice_of_text("a staging topic returns only together with its deleted target");
+        p->obstacle = slice_of_text(
+            "a staging topic's lost partition returns only with `flotilla cluster restore`");
     else if (summary->kind != RESTORE_CLUSTER_TOPIC_KIND_TIERED)
         p->obstacle = slice_of_text("the topic is not tiered");
     else if (is_copy && ((summary->offsets == 0 && choice->staging_n == 0) ||

@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/kept_name.h"
+#include "common/config/topic.h"
 #include "controller/state/applying.h"
 #include "controller/state/group_configs.h"
 #include "controller/state/query.h"
@@ -18,6 +19,15 @@ int64_t kept_parts_unuploaded_offsets(const struct config_entry_array *settings)
     char digits[24];
     slice_to_text(config_entries_value(settings, UNUPLOADED), digits, sizeof digits);
     return strtoll(digits, NULL, 10);
+}
+
+struct config_entry kept_parts_staging_note(struct arena *arena, uint32_t number,
+                                            struct uuid staging_id)
+{
+    char id[UUID_TEXT_SIZE];
+    uuid_to_text(staging_id, id);
+    return (struct config_entry){ slice_of_text(arena_printf(arena, STAGING_PREFIX "%u", number)),
+                                  arena_slice(arena, slice_of_text(id)) };
 }
 
 bool kept_parts_staging_id(const struct config_entry *setting, struct uuid *out)
@@ -49,23 +59,24 @@ void kept_parts_note(struct applying *a, const struct metadata_command_delete_to
     struct arena arena;
     if (store_feature_level(a->s) < FEATURE_LEVEL_8) return;
     for (uint32_t i = 0; i < x->staging_ids.n; i++) {
-        char id[UUID_TEXT_SIZE];
-        uuid_to_text(x->staging_ids.at[i], id);
-        SQL_RUN(a->s,
-                "REPLACE INTO topic_configs (topic_id, name, value)"
-                " VALUES (?, '" STAGING_PREFIX "' || ?, ?)",
-                x->topic_id, (int32_t)i, slice_of_text(id));
+        arena_init(&arena, SIZE_MAX);
+        struct config_entry note = kept_parts_staging_note(&arena, i, x->staging_ids.at[i]);
+        SQL_RUN(a->s, "REPLACE INTO topic_configs (topic_id, name, value) VALUES (?, ?, ?)",
+                x->topic_id, note.name, note.value);
+        arena_close(&arena);
     }
-    if (x->unuploaded_offsets > 0)
+    if (x->unuploaded_offsets != 0)
         SQL_RUN(a->s,
                 "REPLACE INTO topic_configs (topic_id, name, value) VALUES (?, '" UNUPLOADED
                 "', ?)",
                 x->topic_id, x->unuploaded_offsets);
-    if (x->queue_group.n == 0) return;
     SQL_RUN(a->s,
             "REPLACE INTO topic_configs (topic_id, name, value)"
-            " SELECT ?, '" GROUP_PREFIX "' || name, value FROM group_configs WHERE group_id = ?",
-            x->topic_id, SQL_BLOB(x->queue_group));
+            " SELECT ?1, '" GROUP_PREFIX "' || name, value FROM group_configs WHERE group_id ="
+            " (SELECT CAST(value AS BLOB) FROM topic_configs"
+            " WHERE topic_id = ?1 AND name = '" TOPIC_QUEUE_GROUP "')",
+            x->topic_id);
+    if (x->queue_group.n == 0) return;
     arena_init(&arena, SIZE_MAX);
     struct config_entry_array removals = settings_of(a, &arena, x->queue_group);
     for (uint32_t i = 0; i < removals.n; i++) removals.at[i].value = SLICE_NULL;

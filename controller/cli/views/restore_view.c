@@ -52,9 +52,11 @@ static json_t *loss_of(const struct restore_cluster_topic *t)
         snprintf(expired, sizeof expired,
                  ", and the oldest %" PRIu64 " offsets, whose retention time has passed",
                  t->expired_offsets);
+    if (t->gaps == 0 && t->unuploaded_offsets < 0)
+        return json_sprintf("the newest records of partitions that were offline at the deletion%s",
+                            expired);
     if (t->gaps == 0 && t->unuploaded_offsets > 0)
-        return json_sprintf("up to %" PRId64
-                            " offsets, which were not uploaded before the deletion%s",
+        return json_sprintf("%" PRId64 " offsets, which were not uploaded before the deletion%s",
                             t->unuploaded_offsets, expired);
     if (t->gaps == 0)
         return json_sprintf("newer records, if not yet uploaded%s%s", expired, offsets);

@@ -111,12 +111,35 @@ TEST(a_deleted_topic_returns_with_the_records_whose_upload_was_not_due)
     sim_for_seeds(1, 4, delete_before_the_upload, NULL);
 }
 
+static void delete_under_load(void *arg, uint64_t seed)
+{
+    begin_with_waiting_records(seed, "delete");
+    create_tiered("busy", "delete");
+    sim_bucket_options(bucket)->latency_ms_min = 50;
+    sim_bucket_options(bucket)->latency_ms_max = 200;
+    struct kafka_writer *w =
+        kafka_writer_new(HERE->client, "w", "busy", 0, (struct sim_range){ 100, 2000 });
+    flotilla_run(HERE->f, 2000);
+    delete_topic("busy");
+    kafka_writer_stop(w);
+    flotilla_run(HERE->f, GRACE_MS);
+    uint64_t acknowledged = kafka_writer_acked(w);
+    require(HERE, "topic restore busy --as copy --timeout 60s");
+    expect_acknowledged("copy", w, 0, acknowledged);
+    restore_story_end(NULL);
+}
+
+TEST(a_topic_that_is_deleted_under_load_returns_with_every_acknowledged_record)
+{
+    sim_for_seeds(1, 2, delete_under_load, NULL);
+}
+
 TEST(a_bucket_that_fails_or_hangs_only_delays_a_deletion)
 {
     for (enum sim_bucket_fault fault = SIM_BUCKET_FAIL; fault <= SIM_BUCKET_HANG; fault++) {
         begin_with_waiting_records(1, "delete");
         sim_bucket_options(bucket)->percent[fault] = 100;
-        assert_in_range(time_deletion_ms(), 4000, fault == SIM_BUCKET_HANG ? 16000 : 6000);
+        assert_in_range(time_deletion_ms(), 4000, fault == SIM_BUCKET_HANG ? 20000 : 6000);
         restore_story_end(NULL);
     }
 }
@@ -134,7 +157,7 @@ TEST(the_deletion_and_the_restore_say_how_many_offsets_were_not_uploaded)
     sim_bucket_heal(bucket);
     flotilla_run(HERE->f, PATIENCE_MS);
     assert_int_equal(operator_runs(&op, "topic restore events --timeout 60s"), 6);
-    expect_words(slice_of_text(op.output), "up to 20 offsets");
+    expect_words(slice_of_text(op.output), "20 offsets, which were not uploaded");
     assert_string_equal(readable(HERE, "events"), "[0,30)");
 }
 
@@ -162,7 +185,12 @@ TEST(a_partition_without_a_leader_only_delays_a_deletion)
     begin_with_waiting_records(1, "delete");
     for (int n = 2; n <= 3; n++) flotilla_kill(HERE->f, BROKER(n), SIM_POWER_LOSS);
     flotilla_run(HERE->f, 15000);
-    assert_in_range(time_deletion_ms(), 4000, 12000);
+    struct sim_operator op = { HERE->f, .admin = HERE->admin };
+    uint64_t began_ms = now_ms();
+    json_t *deleted = operator_reads(&op, "topic delete events --yes -o json");
+    assert_in_range(now_ms() - began_ms, 4000, 16000);
+    assert_int_equal(json_integer_value(json_object_get(deleted, "unuploaded_offsets")), -1);
+    json_decref(deleted);
 }
 
 /* ---- restores ---- */
@@ -521,6 +549,74 @@ static void delete_and_restore_queue(void *arg, uint64_t seed)
 TEST(deleted_queue_returns_with_its_delayed_messages_and_its_redrive_policy_despite_a_crash)
 {
     sim_for_seeds(1, 2, delete_and_restore_queue, NULL);
+}
+
+/* The staging topic's receipt reaches the bucket, but the delivery does not. */
+TEST(a_delivery_that_was_not_uploaded_is_repeated_in_the_copy_of_a_live_queue)
+{
+    restore_story_begin(1, 1, 1);
+    sqs_do(HERE, "CreateQueue", "mail");
+    sqs_send(HERE, "mail", "plain");
+    flotilla_run(HERE->f, UPLOAD_MS);
+    intercept(hold_writes_of, prefix_of("mail"));
+    send_delayed("mail", "delayed", 1);
+    flotilla_run(HERE->f, 3 * UPLOAD_MS);
+    require(HERE, "topic restore mail --as post --yes --timeout 60s");
+    assert_string_equal(sqs_work(HERE, "post", SQS_FINISHED), "plain");
+    assert_string_equal(sqs_work(HERE, "post", SQS_FINISHED), "delayed");
+    assert_string_equal(sqs_work(HERE, "post", SQS_FINISHED), "");
+}
+
+static void begin_with_delayed_message(void)
+{
+    restore_story_begin(1, 1, 1);
+    sqs_do(HERE, "CreateQueue", "mail");
+    send_delayed("mail", "delayed", 60);
+    flotilla_run(HERE->f, 2 * UPLOAD_MS);
+}
+
+static void expect_delayed_message(void)
+{
+    assert_string_equal(sqs_work(HERE, "mail", SQS_FINISHED), "");
+    flotilla_run(HERE->f, 60000);
+    assert_string_equal(sqs_work(HERE, "mail", SQS_FINISHED), "delayed");
+}
+
+TEST(a_staging_topic_returns_by_itself_but_only_after_its_deletion)
+{
+    begin_with_delayed_message();
+    expect_refused(start(of_topic("mail.sqs-delayed", "twin")), "only after its deletion");
+    delete_topic("mail.sqs-delayed");
+    require(HERE, "topic restore mail.sqs-delayed --yes --timeout 60s");
+    expect_delayed_message();
+}
+
+TEST(a_queue_whose_deletion_is_in_no_backup_returns_with_its_delayed_messages)
+{
+    begin_with_delayed_message();
+    intercept(hold_writes_of, BACKUP_METADATA_KEY);
+    sqs_do(HERE, "DeleteQueue", "mail");
+    flotilla_run(HERE->f, UPLOAD_MS);
+    lose_all_disks();
+    intercept(NULL, NULL);
+    restore(HERE, REQUEST(START));
+    require(HERE, "topic restore mail --yes --timeout 60s");
+    expect_delayed_message();
+}
+
+TEST(a_missing_object_of_a_staging_topic_is_reported_as_a_loss)
+{
+    begin_with_delayed_message();
+    for (int i = 0; i < 2; i++) {
+        send_delayed("mail", "later", 600);
+        flotilla_run(HERE->f, 2 * UPLOAD_MS);
+    }
+    const char *key = key_of("mail.sqs-delayed", 1);
+    sqs_do(HERE, "DeleteQueue", "mail");
+    sim_bucket_remove(bucket, key);
+    struct sim_operator op = { HERE->f, .admin = HERE->admin };
+    assert_int_equal(operator_runs(&op, "topic restore mail --yes --timeout 60s"), 6);
+    expect_words(slice_of_text(op.error), "pending messages of mail.sqs-delayed are lost");
 }
 
 TEST(deleted_queue_returns_beside_its_successor_with_its_delayed_messages)
