@@ -53,8 +53,8 @@ void sqs_call_purge_delayed(struct sqs_request *r, int32_t partition);
 void sqs_call_purge_ids(struct sqs_request *r, int32_t partition);
 void sqs_call_create_topic(struct sqs_request *r, const char *name, int32_t partitions,
                            const struct sqs_settings *settings);
-/* Deletes those of the queue's two topics that exist, by their ids. */
-/* The settings of `group` go with the queue's topic, unless it is empty. */
+/* Deletes those of the queue's two topics that exist, by their ids.
+ * The settings of `group` go with the queue's topic, unless it is empty. */
 void sqs_call_delete_topics(struct sqs_request *r, const char *group);
 /* Changes nothing. Like every change, it returns once this broker has the controllers' metadata. */
 void sqs_call_catch_up(struct sqs_request *r);

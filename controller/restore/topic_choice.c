@@ -174,6 +174,15 @@ static enum status add_deleted_staging(const struct choosing *c, struct uuid id,
     return add_staging(c, id, purge.name, target);
 }
 
+static bool topic_is_tiered(const struct choosing *c, struct uuid topic_id)
+{
+    struct topic_definition d;
+    if (!query_topic_definition(c->store, c->arena, topic_id, &d)) return false;
+    struct slice own = config_entries_value(&d.configs, TOPIC_TIERING);
+    return own.n > 0 ? slice_equal_text(own, "true")
+                     : tiering_default_of(c->store) == TIERING_DEFAULT_ON;
+}
+
 /* Of a live source, only an SQS queue's is copied. Other staging topics have producers of their own. */
 static enum status choose_staging(const struct choosing *c, struct uuid source_id,
                                   const struct config_entry_array *configs, struct slice target)
@@ -183,7 +192,9 @@ static enum status choose_staging(const struct choosing *c, struct uuid source_i
     const char *own_name =
         arena_printf(c->arena, "%s" SQS_STAGING_SUFFIX, arena_text(c->arena, c->asked->name));
     enum status s = STATUS_OK;
-    if (c->asked->partition >= 0 || store_feature_level(c->store) < FEATURE_LEVEL_8) return s;
+    if (c->asked->partition >= 0 || store_feature_level(c->store) < FEATURE_LEVEL_8 ||
+        !topic_is_tiered(c, source_id))
+        return s;
     c->out->staging = arena_array(c->arena, configs->n + (size_t)1, sizeof *c->out->staging);
     if (query_topic_by_name(c->store, c->arena, slice_of_text(own_name), &own) == STATUS_OK &&
         query_staging_target(c->store, c->arena, own.topic_id, &its_target) &&
@@ -192,15 +203,6 @@ static enum status choose_staging(const struct choosing *c, struct uuid source_i
     for (uint32_t i = 0; i < configs->n && s == STATUS_OK; i++)
         if (kept_parts_staging_id(&configs->at[i], &id)) s = add_deleted_staging(c, id, target);
     return s;
-}
-
-static bool topic_is_tiered(const struct choosing *c, struct uuid topic_id)
-{
-    struct topic_definition d;
-    if (!query_topic_definition(c->store, c->arena, topic_id, &d)) return false;
-    struct slice own = config_entries_value(&d.configs, TOPIC_TIERING);
-    return own.n > 0 ? slice_equal_text(own, "true")
-                     : tiering_default_of(c->store) == TIERING_DEFAULT_ON;
 }
 
 /* A copy of a live staging topic would deliver each message again. */

@@ -591,6 +591,30 @@ TEST(a_staging_topic_returns_by_itself_but_only_after_its_deletion)
     expect_delayed_message();
 }
 
+TEST(an_untiered_queue_is_not_restored_as_an_empty_one)
+{
+    restore_story_begin(1, 1, 1);
+    sqs_do(HERE, "CreateQueue", "mail");
+    require(HERE, "topic config mail --set remote.storage.enable=false "
+                  "--set remote.log.delete.on.disable=true --yes");
+    sqs_send(HERE, "mail", "only on the disks");
+    sqs_do(HERE, "DeleteQueue", "mail");
+    flotilla_run(HERE->f, UPLOAD_MS);
+    expect_refused(start(of_topic("mail", NULL)), "no record would return");
+}
+
+TEST(a_seal_without_a_deletion_ends_by_itself)
+{
+    begin_with_delayed_message();
+    flotilla_run(HERE->f, 50000);
+    tiering_seal((struct partition *)leader_of("mail"));
+    tiering_seal((struct partition *)leader_of("mail.sqs-delayed"));
+    flotilla_run(HERE->f, 6000);
+    assert_int_equal(partition_high_watermark(leader_of("mail")), 0);
+    flotilla_run(HERE->f, 6000);
+    assert_string_equal(sqs_work(HERE, "mail", SQS_FINISHED), "delayed");
+}
+
 TEST(a_queue_whose_deletion_is_in_no_backup_returns_with_its_delayed_messages)
 {
     begin_with_delayed_message();
