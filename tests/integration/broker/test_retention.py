@@ -89,7 +89,7 @@ def test_records_expire_only_by_the_clocks_of_a_majority(start_cluster):
     eventually("the records have expired", lambda: read(cluster) == [], 120, 0.2)
 
 
-def test_a_group_that_pauses_for_two_days_gets_the_deletions_of_a_compacted_topic(start_cluster):
+def test_a_group_that_pauses_for_nine_days_gets_the_deletions_of_a_compacted_topic(start_cluster):
     cluster = start_with_own_clocks(start_cluster, 1)
     cluster.flotilla("topic", "create", "users", "--partitions", 1, "--config", "cleanup.policy=compact",
                      "--config", "max.compaction.lag.ms=500", "--wait")
@@ -123,9 +123,9 @@ def test_a_group_that_pauses_for_two_days_gets_the_deletions_of_a_compacted_topi
     fill_cache_until(b"ann")
     produce(("ann", None), ("eve", "1"))
     eventually("the deleted value is erased", lambda: keys() == ["bob", "ann", "eve"], 120, 0.2)
-    set_clock_ahead(cluster.brokers()[0], 2 * DAY_MS)
+    set_clock_ahead(cluster.brokers()[0], 9 * DAY_MS)
     eventually("the tombstone that the group has read is gone", lambda: "bob" not in keys(), 120, 0.2)
     fill_cache_until(b"eve")
     assert cache[b"ann"] is None
-    set_clock_ahead(cluster.brokers()[0], 4 * DAY_MS)
+    set_clock_ahead(cluster.brokers()[0], 11 * DAY_MS)
     eventually("the other tombstone is gone", lambda: keys() == ["eve"], 120, 0.2)

@@ -190,6 +190,12 @@ def create_queue(admin: Connection, s: Scene) -> uuid.UUID:
     return topic_id
 
 
+def create_topic_with_group_settings(admin: Connection, s: Scene) -> None:
+    create_topic(admin, s)
+    settings = configs(GROUP_CONFIG, f"{s.new}.sqs", "share.session.timeout.ms", LONG_MS)
+    succeed(admin, "IncrementalAlterConfigs", 1, **settings)
+
+
 def queue_case(action: str, operation: str) -> Case:
     return Case(
         "Queue",
@@ -424,6 +430,16 @@ CASES = [
     ),
     DELETE_TOPICS,
     replace(DELETE_TOPICS, variant="by-cluster", needs=on(CLUSTER, "Delete", error=29), versions=range(6, 100)),
+    Case(
+        "DeleteTopics",
+        on(TOPIC, "Delete") + on(GROUP, "AlterConfigs"),
+        lambda s: {**deletion(s.new), "queue_group": f"{s.new}.sqs"},
+        "queue",
+        range(6, 100),
+        changes=True,
+        prepare=create_topic_with_group_settings,
+        is_like_kafka=False,
+    ),
     replace(
         DELETE_TOPICS,
         variant="by-id",
