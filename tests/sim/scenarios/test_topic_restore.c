@@ -244,7 +244,7 @@ TEST(a_cluster_that_is_lost_during_a_copy_keeps_the_deleted_source)
 /* The backup of the metadata tells of the deletion, or the marker, or both. */
 TEST(a_deleted_topic_keeps_its_name_and_its_grace_period_through_a_restore_of_the_cluster)
 {
-    const char *const held[] = { "/" REMOTE_DELETION_MARKER, BACKUP_METADATA_KEY, "nothing" };
+    const char *const held[] = { REMOTE_DELETION_MARKER, BACKUP_METADATA_KEY, "nothing" };
     struct flotilla_opts opts = story_options(1, 1);
     opts.controller_sets[2] = "remote.keep_deleted_topics=5m";
     for (size_t i = 0; i < sizeof held / sizeof *held; i++) {
