@@ -84,6 +84,11 @@ static const char *librdkafka_version(const char *software)
     return version != NULL ? version + strspn(version, " -v") : "";
 }
 
+bool client_is_librdkafka(const struct caller *caller)
+{
+    return librdkafka_version(caller->software)[0] != '\0';
+}
+
 /* An omission and port 0 both make librdkafka close its connection to the broker and repeat its
  * requests. Versions 2.0 to 2.9 keep an omitted broker, so they always get port 0. Later
  * versions get the omission on a connection that a round has seen produce, fetch or serve a

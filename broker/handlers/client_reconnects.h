@@ -50,6 +50,8 @@ enum reconnect_scope {
 };
 /* Closes connections that are due. */
 void client_reconnects_step(struct client_reconnects *r, enum reconnect_scope scope);
+/* By the software that it has named in ApiVersions. */
+bool client_is_librdkafka(const struct caller *caller);
 /* Whether it is HIDING_NONE depends only on the client's software. */
 enum broker_hiding client_hiding(const struct caller *caller);
 /* Whether the connection has shown that its client doubles no record when it leaves a broker. */
