@@ -318,7 +318,7 @@ static enum status append_one(struct partition *p, struct partition_append *a)
     s = partition_check_writable(p);
     if (s == STATUS_DENIED) return s;
     if (s != STATUS_OK) {
-        a->reason = "The topic is a mirror that is being promoted.";
+        a->reason = "The topic is being promoted, restored or deleted.";
         return STATUS_UNAVAILABLE;
     }
     s = queue_admit(p, a);

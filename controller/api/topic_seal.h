@@ -4,8 +4,8 @@
  * 2. When they have, or after four seconds, count the offsets that the bucket lacks. Those can lie behind
  *    an open transaction.
  *
- * No record can arrive after the count, so it is exact. A seal is not replicated, and ends by itself
- * if the deletion does not follow. Feature level 8.
+ * A seal is not replicated, so that it ends by itself if the deletion does not follow. The count is
+ * therefore exact unless a new leader accepts records between it and the deletion. Feature level 8.
  *
  * Used only on the event loop. */
 #ifndef FLOTILLA_CONTROLLER_API_TOPIC_SEAL_H
