@@ -179,8 +179,7 @@ static bool topic_is_tiered(const struct choosing *c, struct uuid topic_id)
     struct topic_definition d;
     if (!query_topic_definition(c->store, c->arena, topic_id, &d)) return false;
     struct slice own = config_entries_value(&d.configs, TOPIC_TIERING);
-    return own.n > 0 ? slice_equal_text(own, "true")
-                     : tiering_default_of(c->store) == TIERING_DEFAULT_ON;
+    return own.n > 0 ? slice_equal_text(own, "true") : tiering_is_inherited(c->store);
 }
 
 /* Of a live source, only an SQS queue's is copied. Other staging topics have producers of their own. */

@@ -14,6 +14,15 @@ enum tiering_default tiering_default_of(struct store *s)
     return result;
 }
 
+bool tiering_is_inherited(struct store *s)
+{
+    return SQL_NUMBER(s,
+                      "SELECT lower(trim(value)) = 'true' FROM cluster_configs WHERE name IN"
+                      " ('remote.storage.enable', 'log.remote.storage.enable', '" FILE_TIERING_ROW
+                      "')"
+                      " ORDER BY name = '" FILE_TIERING_ROW "' LIMIT 1") != 0;
+}
+
 void tiering_default_keep(struct applying *a)
 {
     if (restore_topics_in_the_way(a->s) == 0) return;

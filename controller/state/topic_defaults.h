@@ -12,6 +12,8 @@ struct applying;
 enum tiering_default { TIERING_DEFAULT_UNDECIDED, TIERING_DEFAULT_OFF, TIERING_DEFAULT_ON };
 
 enum tiering_default tiering_default_of(struct store *s);
+/* For a topic without a setting of its own. The cluster's setting overrides the default. */
+bool tiering_is_inherited(struct store *s);
 /* When the feature level reaches 8, so that the upgrade uploads no further topic. */
 void tiering_default_keep(struct applying *a);
 

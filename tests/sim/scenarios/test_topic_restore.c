@@ -154,6 +154,7 @@ TEST(the_deletion_and_the_restore_say_how_many_offsets_were_not_uploaded)
     json_t *deleted = operator_reads(&op, "topic delete events --yes -o json");
     assert_int_equal(json_integer_value(json_object_get(deleted, "unuploaded_offsets")), 20);
     json_decref(deleted);
+    expect_words(slice_of_text(op.error), "the last 20 offsets of events did not reach the bucket");
     sim_bucket_heal(bucket);
     flotilla_run(HERE->f, PATIENCE_MS);
     assert_int_equal(operator_runs(&op, "topic restore events --timeout 60s"), 6);
@@ -191,6 +192,7 @@ TEST(a_partition_without_a_leader_only_delays_a_deletion)
     assert_in_range(now_ms() - began_ms, 4000, 16000);
     assert_int_equal(json_integer_value(json_object_get(deleted, "unuploaded_offsets")), -1);
     json_decref(deleted);
+    expect_words(slice_of_text(op.error), "a partition of events is offline");
 }
 
 /* ---- restores ---- */
@@ -499,6 +501,14 @@ static bool has_redrive_policy(const char *queue)
     return has_policy;
 }
 
+static void create_mail_with_redrive_policy(void)
+{
+    sqs_do(HERE, "CreateQueue", "dead");
+    json_decref(sqs_ask(HERE, "CreateQueue", "mail",
+                        ",\"Attributes\":{\"RedrivePolicy\":\"{\\\"maxReceiveCount\\\":3,"
+                        "\\\"deadLetterTargetArn\\\":\\\"arn:aws:sqs:r:0:dead\\\"}\"}"));
+}
+
 /* Only the deletion uploads anything. "early" was delivered before it, and "late" was not.
  * Returns the id of the queue's topic. */
 static const char *delete_queue_with_delayed_messages(uint64_t seed)
@@ -507,10 +517,7 @@ static const char *delete_queue_with_delayed_messages(uint64_t seed)
     opts.broker_sets[0] = "remote.upload_every=5m";
     opts.controller_sets[2] = "remote.keep_deleted_topics=5m";
     restore_story_begin_with(seed, opts);
-    sqs_do(HERE, "CreateQueue", "dead");
-    json_decref(sqs_ask(HERE, "CreateQueue", "mail",
-                        ",\"Attributes\":{\"RedrivePolicy\":\"{\\\"maxReceiveCount\\\":3,"
-                        "\\\"deadLetterTargetArn\\\":\\\"arn:aws:sqs:r:0:dead\\\"}\"}"));
+    create_mail_with_redrive_policy();
     send_delayed("mail", "early", 1);
     send_delayed("mail", "late", 200);
     flotilla_run(HERE->f, 3000);
@@ -603,6 +610,44 @@ TEST(an_untiered_queue_is_not_restored_as_an_empty_one)
     expect_refused(start(of_topic("mail", NULL)), "no record would return");
 }
 
+/* Such a cluster does not tier its topics by default. */
+static void begin_with_upgraded_cluster(void)
+{
+    arena_init(&arena, SIZE_MAX);
+    bucket = sim_bucket_new(1);
+    const struct flotilla_opts opts = story_options(3, 1);
+    struct flotilla *f = flotilla_new(1, &opts);
+    flotilla_start_all(f);
+    flotilla_controller(f, 1)->node.identity.feature_level_max = FEATURE_LEVEL_7;
+    flotilla_settle(f, PATIENCE_MS);
+    *HERE = (struct served_cluster){ f, kafka_new(f, "client", (int[]){ 1, 0 }),
+                                     sysadmin_new(f, "admin") };
+    require(HERE, "topic create old");
+    flotilla_stop(f, CONTROLLER(1));
+    start_all(HERE);
+    flotilla_run(f, 5 * UPLOAD_MS);
+    require(HERE, "cluster upgrade --finalize");
+}
+
+TEST(a_queue_that_only_the_clusters_setting_tiers_returns_with_its_delayed_messages)
+{
+    begin_with_upgraded_cluster();
+    require(HERE, "cluster config set log.remote.storage.enable true --yes");
+    sqs_do(HERE, "CreateQueue", "mail");
+    send_delayed("mail", "delayed", 60);
+    sqs_do(HERE, "DeleteQueue", "mail");
+    require(HERE, "topic restore mail --yes --timeout 60s");
+    expect_delayed_message();
+}
+
+TEST(a_copy_is_refused_if_its_staging_topic_can_have_no_name)
+{
+    begin_with_delayed_message();
+    create_tiered("post.sqs-delayed", "delete");
+    expect_refused(start(of_topic("mail", "post")), "the pending messages need that name");
+    expect_refused(start(of_topic("mail", TEXT("q%0244d", 0))), "choose a shorter one");
+}
+
 TEST(a_seal_without_a_deletion_ends_by_itself)
 {
     begin_with_delayed_message();
@@ -652,6 +697,21 @@ TEST(deleted_queue_returns_beside_its_successor_with_its_delayed_messages)
             TEXT("topic restore mail --as post --topic-id %s --yes --timeout 60s", deleted_id));
     expect_delayed_messages("post");
     assert_string_equal(sqs_work(HERE, "mail", SQS_FINISHED), "");
+}
+
+TEST(redrive_policy_returns_after_a_successor_has_cleared_the_settings_of_the_group)
+{
+    restore_story_begin(1, 1, 1);
+    create_mail_with_redrive_policy();
+    sqs_send(HERE, "mail", "job");
+    const char *deleted_id = prefix_of("mail");
+    require(HERE, "topic delete mail --yes --wait");
+    sqs_do(HERE, "CreateQueue", "mail");
+    assert_false(has_redrive_policy("mail"));
+    sqs_do(HERE, "DeleteQueue", "mail");
+    require(HERE, TEXT("topic restore mail --topic-id %s --yes --timeout 60s", deleted_id));
+    assert_true(has_redrive_policy("mail"));
+    assert_string_equal(sqs_work(HERE, "mail", SQS_FINISHED), "job");
 }
 
 TEST(queue_that_was_deleted_before_the_loss_of_its_cluster_returns_whole)
