@@ -53,6 +53,7 @@ static int run_cli(struct sim_operator *o, char *const *argv, json_t **output)
     fclose(opts.out);
     fclose(opts.err);
     snprintf(o->output, sizeof o->output, "%s", out);
+    snprintf(o->warnings, sizeof o->warnings, "%s", err);
     if (output != NULL)
         *output = json_loads(out, 0, NULL);
     else if (status != CLI_DONE)

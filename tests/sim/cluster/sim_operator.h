@@ -24,9 +24,10 @@ struct sim_operator {
     bool (*act)(void *arg, enum remedy_action action, int node);
     void *arg;
     /* Results. */
-    char problem[512]; /* the first one of the last status */
-    char output[4096]; /* the beginning of what the last command printed */
-    char error[512];   /* of the last command that failed */
+    char problem[512];  /* the first one of the last status */
+    char output[4096];  /* the beginning of what the last command printed */
+    char warnings[512]; /* likewise, on standard error */
+    char error[512];    /* of the last command that failed */
 };
 
 /* Runs the words after "flotilla", which are separated by spaces, and returns the exit status. */

@@ -154,7 +154,8 @@ TEST(the_deletion_and_the_restore_say_how_many_offsets_were_not_uploaded)
     json_t *deleted = operator_reads(&op, "topic delete events --yes -o json");
     assert_int_equal(json_integer_value(json_object_get(deleted, "unuploaded_offsets")), 20);
     json_decref(deleted);
-    expect_words(slice_of_text(op.error), "the last 20 offsets of events did not reach the bucket");
+    expect_words(slice_of_text(op.warnings),
+                 "the last 20 offsets of events did not reach the bucket");
     sim_bucket_heal(bucket);
     flotilla_run(HERE->f, PATIENCE_MS);
     assert_int_equal(operator_runs(&op, "topic restore events --timeout 60s"), 6);
@@ -192,7 +193,7 @@ TEST(a_partition_without_a_leader_only_delays_a_deletion)
     assert_in_range(now_ms() - began_ms, 4000, 16000);
     assert_int_equal(json_integer_value(json_object_get(deleted, "unuploaded_offsets")), -1);
     json_decref(deleted);
-    expect_words(slice_of_text(op.error), "a partition of events is offline");
+    expect_words(slice_of_text(op.warnings), "a partition of events is offline");
 }
 
 /* ---- restores ---- */
