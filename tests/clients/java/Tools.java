@@ -26,7 +26,7 @@ public final class Tools {
         if (ended == null) ended = code;
         System.setOut(NOWHERE);
         System.setErr(NOWHERE);
-        throw new ThreadDeath();
+        throw new Error("the tool has exited");
     }
 
     public static void main(String[] args) throws Exception {
