@@ -8,7 +8,7 @@ told without it, without what nobody compares (differences.IGNORED), and without
 import time
 import uuid
 from cluster import eventually
-from differences import IGNORED, SET_IN_KAFKA
+from differences import IGNORED, SET_IN_KAFKA, LogStart
 from questions import NOBODY, ZERO, Kafka, filled
 from wire import APIS, Closed, Connection, NoAnswer, WireError, batches, response_body
 
@@ -118,7 +118,18 @@ class Side:
         if name == "ConsumerGroupHeartbeat" and answer["error_code"] == 0:
             self.ids.setdefault(answer["member_id"], self.who or f"m{len(self.ids) + 1}")
             self.beat(answer)
+        if name == "OffsetFetch":
+            for topic in (topic for group in answer.get("groups") or [answer] for topic in group.get("topics") or ()):
+                self.mark_log_starts(topic)
         return self.even(answer)
+
+    def mark_log_starts(self, topic):
+        names = {topic_id: self.k.name(name) for name, (topic_id, _) in self.k.topics.items()}
+        for row in (row for row in topic["partitions"] if row["committed_offset"] > 0):
+            earliest = {"name": topic.get("name") or names[topic["topic_id"]], "partitions": [{"index": row["partition_index"], "timestamp": -2}]}
+            answer = self.connection.ask("ListOffsets", 1, replica_id=-1, topics=[earliest])
+            if row["committed_offset"] == answer["topics"][0]["partitions"][0]["offset"]:
+                row["committed_offset"] = LogStart(row["committed_offset"])
 
     def beat(self, answer):
         if answer["member_epoch"] < 0:
