@@ -34,8 +34,8 @@ SET_IN_KAFKA = "file.delete.delay.ms"  # differ lowers its default in Kafka, so 
 OLDEST = {"JoinGroup": 1}  # a newcomer of version 0 waits for the others as long as a session lasts
 
 
-class LogStart(int):
-    """A group's offset that is the log start offset of its partition."""
+class Trimmed(int):
+    """A group's offset that has no retained record before it."""
 
 
 def always(_kafka, _ours, _fields):
@@ -83,8 +83,8 @@ DECIDED = [
      "the record with the largest timestamp was deleted, and Kafka still returns it"),
     ("DeleteGroups|DescribeGroups|OffsetDelete", ".*/error_code", pairs((0, 69)), GONE),
     ("OffsetFetch", ".*/committed_offset", pairs((-1, 0)), "a group that has commits starts at the beginning of a partition that was empty"),
-    ("OffsetFetch", ".*/committed_offset", lambda kafka, ours, _: isinstance(ours, LogStart) and kafka < ours,
-     "such a group, and one that has no unread record among the deleted offsets, resumes at the log start offset"),
+    ("OffsetFetch", ".*/committed_offset", lambda kafka, ours, _: isinstance(ours, Trimmed) and kafka < ours,
+     "a group's position can pass deleted offsets, but no record that is retained"),
     ("OffsetCommit", ".*/error_code", pairs((25, 22), (25, 69)), GONE),
     ("ConsumerGroupDescribe", ".*/assignment_epoch", lambda kafka, ours, _: kafka > ours, "after a member leaves, the next heartbeat computes the assignment"),
     ("DescribeGroups|ListGroups", ".*/(group_state|protocol_type)", pairs(("Empty", "Dead"), ("consumer", "")), GONE),

@@ -8,9 +8,9 @@ told without it, without what nobody compares (differences.IGNORED), and without
 import time
 import uuid
 from cluster import eventually
-from differences import IGNORED, SET_IN_KAFKA, LogStart
+from differences import IGNORED, SET_IN_KAFKA, Trimmed
 from questions import NOBODY, ZERO, Kafka, filled
-from wire import APIS, Closed, Connection, NoAnswer, WireError, batches, response_body
+from wire import APIS, Closed, Connection, NoAnswer, WireError, batches, request_header, response_body
 
 ALL = "differ-"  # every tag begins so
 PLACE = ("name", "group_id", "member_id", "key", "index", "partition_index", "partition")
@@ -100,7 +100,9 @@ class Side:
         try:
             if self.connection is None:
                 self.connection = Connection(self.k.address, seconds=20)
-            self.connection.tell(name, version, **self.asked[2])
+            # Flotilla would take a Fetch with a member's client id for that member's position.
+            header = request_header(APIS[name], version, 0, "reader" if name == "Fetch" else "wire.py")
+            self.connection.send(header + APIS[name].encode("request", version, self.asked[2]))
         except Closed:
             pass  # hear() will see it, too
 
@@ -120,16 +122,16 @@ class Side:
             self.beat(answer)
         if name == "OffsetFetch":
             for topic in (topic for group in answer.get("groups") or [answer] for topic in group.get("topics") or ()):
-                self.mark_log_starts(topic)
+                self.mark_trimmed(topic)
         return self.even(answer)
 
-    def mark_log_starts(self, topic):
+    def mark_trimmed(self, topic):
         names = {topic_id: self.k.name(name) for name, (topic_id, _) in self.k.topics.items()}
         for row in (row for row in topic["partitions"] if row["committed_offset"] > 0):
             earliest = {"name": topic.get("name") or names[topic["topic_id"]], "partitions": [{"index": row["partition_index"], "timestamp": -2}]}
             answer = self.connection.ask("ListOffsets", 1, replica_id=-1, topics=[earliest])
-            if row["committed_offset"] == answer["topics"][0]["partitions"][0]["offset"]:
-                row["committed_offset"] = LogStart(row["committed_offset"])
+            if row["committed_offset"] <= answer["topics"][0]["partitions"][0]["offset"]:
+                row["committed_offset"] = Trimmed(row["committed_offset"])
 
     def beat(self, answer):
         if answer["member_epoch"] < 0:
