@@ -40,7 +40,7 @@ class Silent(Workload):
         """The runner gets a system without processes, because the real one is in other namespaces."""
         super().__init__(systems.Flotilla(system.name, Path(), Path()), options)
         self.network: subprocess.Popen[str] | None = None
-        self.failures = 0
+        self.silenced = 0
 
     @classmethod
     def supports(cls, system: systems.System) -> bool:
@@ -71,14 +71,14 @@ class Silent(Workload):
 
     def sample(self) -> Figures:
         self.network = self.network or self.start_network()
-        clients = [name for name, n in EVERY.items() if self.system.name == systems.KAFKA or self.failures % n == 0]
-        print(1 + self.failures % 3, *clients, file=self.network.stdin, flush=True)
-        self.failures += 1
+        clients = [name for name, n in EVERY.items() if self.system.name == systems.KAFKA or self.silenced % n == 0]
+        print(1 + self.silenced % 3, *clients, file=self.network.stdin, flush=True)
+        self.silenced += 1
         assert self.network.stdout
         if not (line := self.network.stdout.readline()):
             raise generators.GeneratorError("the cluster or its clients have failed")
         figures: Figures = json.loads(line) | {"load": os.getloadavg()[0]}
         print(" ", self.system.name, *(f"{key}={value:.0f}" for key, value in figures.items()), flush=True)
-        if self.failures == self.rounds():
+        if self.silenced == self.rounds():
             self.resources.close()
         return figures | {f"{name}_worst_ms": figures[f"{name}_ms"] for name in clients if name != "Java"}
