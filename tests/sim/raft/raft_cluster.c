@@ -91,8 +91,9 @@ static void host_begin(struct node *n)
     if (n->c->opts.sleeps) cluster_allow_sleep(n);
 }
 
-static void node_links_up(struct node *n)
+static void node_links_up(void *arg)
 {
+    struct node *n = arg;
     for (int i = 1; i <= CLUSTER_NODES; i++)
         if (i != n->number && cluster_is_alive(n->c, i) && !n->c->pipes[n->number][i].is_cut)
             host_peer_up(n->host, (struct process_id){ .node_id = i, .role = PROCESS_BROKER });
@@ -206,7 +207,7 @@ struct cluster *raft_cluster_new(uint64_t seed, const struct cluster_opts *o)
         sim_process_call(n->process, found_here, &f);
     }
     for (int i = 1; i <= CLUSTER_NODES; i++)
-        sim_process_call(c->nodes[i].process, (void (*)(void *))node_links_up, &c->nodes[i]);
+        sim_process_call(c->nodes[i].process, node_links_up, &c->nodes[i]);
     return c;
 }
 
