@@ -41,10 +41,10 @@ class Login:
         return self._common() | (secure if self.user else {})
 
 
-def produce(login, topic, records, **options):
+def produce(login, topic, records, is_idempotent=True, **options):
     """Writes (key, value) pairs. The options are those of Producer.produce."""
     errors = []
-    producer = Producer(login.rdkafka() | {"enable.idempotence": True, "linger.ms": 1000,
+    producer = Producer(login.rdkafka() | {"enable.idempotence": is_idempotent, "linger.ms": 1000,
                                            "message.max.bytes": RECORD_BYTES_MAX})
     for key, value in records:
         producer.produce(topic, value, key, on_delivery=lambda error, _: error and errors.append(error), **options)

@@ -291,8 +291,9 @@ def test_every_consumer_sees_each_record_once_and_users_keep_their_passwords(tmp
         check_records(team, old, here, there)
         check_readers(team, readers + lagging, here)
 
-        with pytest.raises(KafkaException, match="AUTHORIZATION_FAILED"):
-            produce(at_target["analyst"], "orders", [(b"k", b"v")])
+        # A refused producer id is fatal, and confluent_kafka then may raise SystemError in the delivery callback.
+        with pytest.raises(KafkaException, match="TOPIC_AUTHORIZATION_FAILED"):
+            produce(at_target["analyst"], "orders", [(b"k", b"v")], is_idempotent=False)
         produce(at_target["shop"], "images", old["images"])
         assert "shop" in target.flotilla("quota", "list")
         target.flotilla("mirror", "status", "migration", "--check")
