@@ -1,6 +1,5 @@
 #include "controller/cli/client/user_token.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -35,10 +34,8 @@ static struct slice without_word(struct slice text, const char *word)
 {
     size_t n = strlen(word);
     if (text.n >= n && strncasecmp((const char *)text.at, word, n) == 0)
-        text = slice_of(text.at + n, text.n - n);
-    while (text.n > 0 && isspace(text.at[0])) text = slice_of(text.at + 1, text.n - 1);
-    while (text.n > 0 && isspace(text.at[text.n - 1])) text.n--;
-    return text;
+        text = slice_after(text, n);
+    return slice_trim(text);
 }
 
 const char *user_token_parse(struct slice text, struct arena *arena, const char **why)
@@ -47,7 +44,7 @@ const char *user_token_parse(struct slice text, struct arena *arena, const char 
     const json_t *member = json_is_string(json) ? json : json_object_get(json, "access_token");
     if (member == NULL) member = json_object_get(json, "accessToken"); /* Azure's CLI */
     if (json != NULL) text = show_string(member);
-    text = without_word(without_word(without_word(text, ""), "Authorization:"), "Bearer ");
+    text = without_word(without_word(slice_trim(text), "Authorization:"), "Bearer ");
     *why = NULL;
     if (json != NULL && !json_is_string(member))
         *why = "is JSON without an access_token, so the sign-in has probably failed";
