@@ -54,6 +54,10 @@ def build_bin(preset=PRESET):
     return Path(os.environ.get("TESTS_BUILD", ROOT / "build")) / preset / "bin"
 
 
+def is_sanitized():
+    return b"__asan_init" in (build_bin() / "flotilla").read_bytes()
+
+
 PORT_RANGES = [base for base in range(10000, 32000, local_cluster.PORTS_END) if not 18600 < base < 20000]
 RESERVATIONS_MAX = 4
 _reservations = {}  # first port -> the socket whose abstract name reserves the range

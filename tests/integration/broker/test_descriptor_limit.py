@@ -67,7 +67,8 @@ def test_retention_reaches_every_partition_of_a_large_topic(start_cluster):
     cluster = start_cluster(settings=["broker:log.retention.check.interval.ms=2s"])
     broker = cluster["broker1"]
     resource.prlimit(broker.pid(), resource.RLIMIT_NOFILE, (256, 256))
-    cluster.flotilla("topic", "create", "many", "--partitions", partitions, "--timeout", "110s")
+    cluster.flotilla("topic", "create", "many", "--partitions", partitions, "--config", "retention.ms=1000",
+                     "--timeout", "110s")
     unwritten = set(range(partitions))
 
     def produce_expired_records():

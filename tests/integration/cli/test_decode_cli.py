@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 from access.pki import write_secret
-from cluster import build_bin, eventually
+from cluster import build_bin, eventually, is_sanitized
 from manual.doc_pages import code_blocks
 from servers.identity_provider import write_certificate
 from servers.schema_registry import SchemaRegistry, framed, produce, recorded_records
@@ -63,10 +63,6 @@ def consume_with_helper(shared_cluster, registry, tmp_path):
                               env={**os.environ, "FLOTILLA_REGISTRY": registry.url})
         return outcomes(map(json.loads, done.stdout.splitlines()))
     return run
-
-
-def is_sanitized():
-    return b"__asan_init" in (build_bin() / HELPER).read_bytes()
 
 
 def outcomes(rows):

@@ -6,7 +6,7 @@ import struct
 from pathlib import Path
 
 import pytest
-from cluster import TestCluster, eventually
+from cluster import TestCluster, eventually, is_sanitized
 from confluent_kafka import Producer
 from selenium.webdriver import ActionChains, Keys
 from servers.mirrors import SMALL
@@ -141,7 +141,8 @@ def test_large_messages_are_all_reached_in_small_responses_without_swelling_the_
     assert_all_are_listed("queue/peek", "messages", state="dead")
     assert_all_are_listed("dlq/list", "records")
     assert console.call("dlq/list", args=["reports"], options={"count": 0})["is_total_partial"]
-    assert peak_mib(cluster["controller1"]) - before < 64
+    quarantine_mib = 320 if is_sanitized() else 0  # ASan holds back 256 MiB of freed memory, and its shadow.
+    assert peak_mib(cluster["controller1"]) - before < 64 + quarantine_mib
 
 
 @pytest.mark.ci
