@@ -12,6 +12,8 @@
 enum {
     TIMEOUT_MS_MAX = 120000,
     NEW_LEADER_GRACE_MS = 3000, /* for the brokers to find a new leader and report their rules */
+    LINK_WAIT_MS = 2000,        /* twice the longest pause between two dials of the mesh */
+    LINK_POLL_MS = 10,
 };
 
 static const char *role_text(struct process_id p)
@@ -136,6 +138,11 @@ static void on_response(struct call *call, enum status result, struct reader *bo
     arena_close(&arena);
 }
 
+static int32_t timeout_ms_of(const struct relay_request *q)
+{
+    return q->timeout_ms > 0 && q->timeout_ms < TIMEOUT_MS_MAX ? q->timeout_ms : TIMEOUT_MS_MAX;
+}
+
 static void send_to(struct controller *c, struct relay_route *route, struct process_id peer,
                     const struct relay_request *q)
 {
@@ -150,35 +157,105 @@ static void send_to(struct controller *c, struct relay_route *route, struct proc
         fail(c, route, STATUS_UNREACHABLE);
         return;
     }
-    bool is_bounded = q->timeout_ms > 0 && q->timeout_ms < TIMEOUT_MS_MAX;
     route->state = RELAY_ROUTE_REMOTE;
     route->peer = peer;
     call_begin(&route->remote, mesh_link(c->node.mesh, peer), API_RELAY, 0, &w);
     relay_request_encode(&w, 0, q);
-    call_send(&route->remote, &w, is_bounded ? (uint64_t)q->timeout_ms : TIMEOUT_MS_MAX,
-              on_response);
+    call_send(&route->remote, &w, (uint64_t)timeout_ms_of(q), on_response);
 }
 
-struct connected_brokers {
-    int32_t ids[LIMIT_BROKERS];
-    size_t n;
+/* ---- on a broker ---- */
+
+/* The brokers that a request may go to. */
+struct broker_choice {
+    struct controller *controller;
+    const struct relay_request *request;
+    int32_t connected[LIMIT_BROKERS];
+    size_t connected_n;
+    bool expects_link; /* to a broker that has registered, and that this controller is dialing */
 };
 
-static void note_connected(void *arg, struct process_id p, struct link *k)
+static void note_broker(void *arg, struct process_id p, struct link *k)
 {
-    struct connected_brokers *all = arg;
-    if (p.role == PROCESS_BROKER && link_is_up(k) && all->n < LIMIT_BROKERS)
-        all->ids[all->n++] = p.node_id;
+    struct broker_choice *choice = arg;
+    struct controller *c = choice->controller;
+    const struct relay_request *q = choice->request;
+    struct session_facts session;
+    if (p.role != PROCESS_BROKER) return;
+    if (q->target == RELAY_TARGET_BROKER && p.node_id != q->broker_id) return;
+    if (link_is_up(k) && choice->connected_n < LIMIT_BROKERS)
+        choice->connected[choice->connected_n++] = p.node_id;
+    else if (sessions_find(c->sessions, p.node_id, &session) && !mesh_is_silent(c->node.mesh, p))
+        choice->expects_link |= session.is_alive || session.is_expected;
 }
 
-/* At random, so that a retry avoids a broker that cannot serve. -1 if there is none. */
-static int32_t any_broker(struct controller *c)
+/* Returns false, and leaves the route as it is, if the request may wait and a link is expected. */
+static bool try_broker(struct controller *c, struct relay_route *route,
+                       const struct relay_request *q, bool may_wait)
 {
-    struct connected_brokers all = { .n = 0 };
-    uint32_t choice;
-    mesh_each(c->node.mesh, note_connected, &all);
-    env_random(c->env, &choice, sizeof choice);
-    return all.n > 0 ? all.ids[choice % all.n] : -1;
+    struct broker_choice choice = { .controller = c, .request = q };
+    int32_t broker = q->target == RELAY_TARGET_BROKER ? q->broker_id : -1;
+    mesh_each(c->node.mesh, note_broker, &choice);
+    if (may_wait && choice.connected_n == 0 && (choice.expects_link || awaits_brokers(c)))
+        return false;
+    if (choice.connected_n > 0 && broker < 0) {
+        uint32_t random; /* so that a retry avoids a broker that cannot serve */
+        env_random(c->env, &random, sizeof random);
+        broker = choice.connected[random % choice.connected_n];
+    }
+    send_to(c, route, (struct process_id){ broker, PROCESS_BROKER }, q);
+    return true;
+}
+
+static void on_link_poll(struct env_timer *t)
+{
+    struct relay_route *route = CONTAINER_OF(t, struct relay_route, wait.poll);
+    struct controller *c = route->wait.controller;
+    struct reader reader = reader_of(buf_slice(route->wait.request));
+    struct relay_request q;
+    struct arena arena;
+    ASSERT(route->state == RELAY_ROUTE_WAITING);
+    arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
+    relay_request_decode(&reader, 0, &arena, &q);
+    int32_t waited_ms = (int32_t)(env_now_ms(c->env) - route->wait.since_ms);
+    q.timeout_ms = timeout_ms_of(&q) > waited_ms ? timeout_ms_of(&q) - waited_ms : 1;
+    bool may_wait = waited_ms < LINK_WAIT_MS && q.timeout_ms > LINK_POLL_MS && !c->is_stopping;
+    if (reader_done(&reader) != STATUS_OK) {
+        err_set(&route->err, "the request is invalid: %s", status_text(reader_done(&reader)));
+        fail(c, route, STATUS_INVALID);
+    } else if (!try_broker(c, route, &q, may_wait)) {
+        env_timer_start(c->env, t, LINK_POLL_MS, on_link_poll);
+    }
+    if (route->state != RELAY_ROUTE_WAITING) buf_unref(route->wait.request);
+    arena_close(&arena);
+}
+
+static void send_to_broker(struct controller *c, struct relay_route *route,
+                           const struct relay_request *q)
+{
+    struct writer w;
+    if (try_broker(c, route, q, true)) return;
+    writer_init(&w, &c->node.account);
+    relay_request_encode(&w, 0, q);
+    struct buf *copy = writer_finish_buf(&w);
+    if (copy == NULL) {
+        writer_close(&w);
+        try_broker(c, route, q, false);
+        return;
+    }
+    route->state = RELAY_ROUTE_WAITING;
+    route->wait =
+        (struct relay_wait){ .controller = c, .request = copy, .since_ms = env_now_ms(c->env) };
+    env_timer_start(c->env, &route->wait.poll, LINK_POLL_MS, on_link_poll);
+}
+
+static void abandon_wait(struct relay_route *route)
+{
+    struct controller *c = route->wait.controller;
+    env_timer_stop(c->env, &route->wait.poll);
+    buf_unref(route->wait.request);
+    err_set(&route->err, "the request was abandoned before a broker was connected");
+    fail(c, route, STATUS_UNREACHABLE);
 }
 
 /* ---- routing ---- */
@@ -218,8 +295,7 @@ void relay_route_start(struct controller *c, struct relay_route *route,
     } else if (q->target == RELAY_TARGET_CONTROLLER_LEADER) {
         serve_here(c, route, q);
     } else {
-        int32_t broker = q->target == RELAY_TARGET_BROKER ? q->broker_id : any_broker(c);
-        send_to(c, route, (struct process_id){ broker, PROCESS_BROKER }, q);
+        send_to_broker(c, route, q);
     }
 }
 
@@ -227,6 +303,7 @@ void relay_route_abandon(struct relay_route *route)
 {
     switch (route->state) {
     case RELAY_ROUTE_FAILED: break;
+    case RELAY_ROUTE_WAITING: abandon_wait(route); break;
     case RELAY_ROUTE_LOCAL: relayed_abandon(&route->local); break;
     case RELAY_ROUTE_REMOTE: call_cancel(&route->remote); break;
     }

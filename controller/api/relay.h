@@ -2,7 +2,8 @@
  *
  * 1. A controller that does not lead sends the request to the leader, as a Relay request.
  * 2. The leader serves it itself, or sends it on to the broker, because only the leader has links
- *    to the brokers.
+ *    to the brokers. A broker is ready before the leader has dialed it, so a request waits briefly
+ *    for that link if the broker has a session or the leader is new.
  * 3. The node that serves it applies the user's ACLs (common/rpc/relayed.h). The leader also
  *    applies the brokers' `authorization`, `super_users` and `deny_principals`.
  *
@@ -22,7 +23,13 @@ struct relay_route {
      * other failure, its outcome is unknown. */
     void (*cb)(struct relay_route *route, enum status result, struct piece body, const char *text);
     /* private */
-    enum { RELAY_ROUTE_FAILED, RELAY_ROUTE_LOCAL, RELAY_ROUTE_REMOTE } state;
+    enum { RELAY_ROUTE_FAILED, RELAY_ROUTE_WAITING, RELAY_ROUTE_LOCAL, RELAY_ROUTE_REMOTE } state;
+    struct relay_wait {
+        struct controller *controller;
+        struct buf *request; /* encoded */
+        uint64_t since_ms;
+        struct env_timer poll;
+    } wait;
     struct relayed local;
     struct call remote;
     struct process_id peer;

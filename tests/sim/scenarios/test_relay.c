@@ -7,6 +7,7 @@
 #include "common/base/feature_level.h"
 #include "common/base/rng.h"
 #include "controller/api/relay.h"
+#include "controller/reconcile/sessions.h"
 #include "proto/gen/api.h"
 #include "proto/message_type.h"
 #include "proto/status_code.h"
@@ -165,4 +166,79 @@ TEST(a_relayed_request_cannot_act_as_a_node)
         assert_int_equal(attempts[i].delivery, i < 2 ? STATUS_INVALID : STATUS_UNSUPPORTED_VERSION);
     }
     flotilla_free(f);
+}
+
+static bool controller_is_ready(void *arg)
+{
+    return flotilla_node_is_ready(arg, CONTROLLER(1));
+}
+
+static bool broker_has_become_ready(void *arg)
+{
+    return flotilla_node_is_ready(arg, BROKER(1));
+}
+
+static bool broker_has_session(void *arg)
+{
+    return sessions_is_alive(flotilla_controller(arg, 1)->sessions, 1);
+}
+
+static void abandon_in_process(void *arg)
+{
+    relay_route_abandon(arg);
+}
+
+/* Returns whether the requests had to wait. */
+static bool assert_broker_is_reached(struct flotilla *f)
+{
+    struct sent any = { .principal = "User:root", .target = RELAY_TARGET_ANY_BROKER };
+    struct sent named = { .principal = "User:root", .target = RELAY_TARGET_BROKER, .broker_id = 1 };
+    struct sent abandoned = any;
+    start(f, &any);
+    start(f, &named);
+    start(f, &abandoned);
+    bool has_waited = abandoned.route.state == RELAY_ROUTE_WAITING;
+    assert_true(
+        sim_process_call(flotilla_process(f, CONTROLLER(1)), abandon_in_process, &abandoned.route));
+    flotilla_run(f, TIMEOUT_MS + 100);
+    WANT(f, any.results == 1 && any.delivery == STATUS_OK);
+    WANT(f, named.results == 1 && named.delivery == STATUS_OK);
+    WANT(f, abandoned.results == 1 && abandoned.delivery != STATUS_OK);
+    return has_waited;
+}
+
+static void run_from_readiness(void *arg, uint64_t seed)
+{
+    struct flotilla *f =
+        flotilla_new(seed, &(struct flotilla_opts){ .controllers = 1, .brokers = 1 });
+    unsigned waits = 0;
+    for (int round = 0; round < 3 || (waits == 0 && round < 50); round++) {
+        /* As `flotilla dev` starts, first on empty data directories and then on used ones. */
+        flotilla_start(f, CONTROLLER(1));
+        WANT(f, flotilla_run_until(f, controller_is_ready, f, 20000));
+        flotilla_start(f, BROKER(1));
+        WANT(f, flotilla_run_until(f, broker_has_become_ready, f, 20000));
+        waits += assert_broker_is_reached(f);
+
+        /* A broker that is down causes no wait, and the pause between the dials grows. */
+        struct sent unserved = { .principal = "User:root", .target = RELAY_TARGET_ANY_BROKER };
+        flotilla_kill(f, BROKER(1), SIM_CRASH_LOSES_CACHE);
+        flotilla_run(f, 10000);
+        start(f, &unserved);
+        flotilla_run(f, 1);
+        WANT(f, unserved.results == 1 && unserved.delivery == STATUS_UNREACHABLE);
+
+        flotilla_start(f, BROKER(1));
+        WANT(f, flotilla_run_until(f, broker_has_session, f, 20000));
+        waits += assert_broker_is_reached(f);
+        flotilla_stop(f, BROKER(1));
+        flotilla_stop(f, CONTROLLER(1));
+    }
+    WANT(f, waits > 0);
+    flotilla_free(f);
+}
+
+TEST(a_broker_that_is_ready_gets_requests_before_the_controller_has_dialed_it)
+{
+    sim_for_seeds(1, SEEDS, run_from_readiness, NULL);
 }
