@@ -8,8 +8,8 @@
  *                   which begins anew at every start, has come so far
  *
  * Kept behind X: the window's entries (a follower needs the overlap), what somebody copies, the log
- * start's segment, and a closing entry, so that every later leader meets it. On a quiet log,
- * padding.c moves records out of the overlap. */
+ * start's segment, what a deposed leader still needs, and a closing entry, so that every later leader
+ * meets it. On a quiet log, padding.c moves records out of the overlap. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -299,7 +299,11 @@ static uint64_t drop_below(struct replica *r, uint64_t x)
          i++)
         below = segments[i].last_index + 1;
     free(segments);
-    return below;
+    if (below == 0 || !proposals_predecessor_needs_log(r)) return below;
+    /* Nothing goes yet, because libraft can be told only once for each X. */
+    r->checkpoint.is_wanted = true;
+    r->checkpoint.rests_until_ms = env_now_ms(r->host->env) + RETRY_MS;
+    return 0;
 }
 
 static void log_begin(struct replica *r, uint64_t index, uint64_t offset)

@@ -49,7 +49,7 @@ uint64_t replica_compact_below(const struct replica *r, uint64_t follower_wait_m
 {
     struct rlog_facts log;
     if (r->log == NULL || !r->raft_is_up || r->reopen != REOPEN_NOT || r->compaction != NULL ||
-        lease_holds(r))
+        lease_holds(r) || proposals_predecessor_needs_log(r))
         return 0;
     rlog_facts(r->log, &log);
     uint64_t base = checkpoint_base_max(r), need = followers_need(r, follower_wait_ms);

@@ -20,6 +20,9 @@
 #include "common/base/assert.h"
 #include "common/raft/replica_private.h"
 
+/* Longer than a broker's default session, which bounds the stalls that may double no record. */
+enum { PREDECESSOR_WAIT_MS = 15000 };
+
 static enum status may_propose(const struct replica *r, enum entry_type type)
 {
     if (r->state == REPLICA_FULL) return STATUS_DISK_FULL;
@@ -157,4 +160,34 @@ void proposals_end(struct replica *r, enum status why)
 {
     env_timer_stop(r->host->env, &r->outcome_timer);
     end_all(&r->proposals, why);
+}
+
+static bool has_entry_of_earlier_leader(const struct replica *r)
+{
+    struct rlog_facts log;
+    rlog_facts(r->log, &log);
+    uint64_t index = log.base_term > FOUNDING_TERM ? log.base_index : log.base_index + 1;
+    uint32_t term = rlog_term(r->log, index);
+    return term > FOUNDING_TERM && term < r->term;
+}
+
+static bool all_voters_have_this_term(const struct replica *r)
+{
+    const struct configuration *c = replica_configuration(r);
+    for (const struct member *m = c->members; m < c->members + c->n; m++)
+        if (m->role == MEMBER_VOTER && m->replica_id != r->key.replica_id &&
+            guard_match(&r->guard, m->replica_id) < r->own_first)
+            return false;
+    return true;
+}
+
+/* A deposed leader learns the outcome of its last writes from the entries that follow them.
+ * A snapshot would not tell it, and its producers would repeat those writes. A follower
+ * keeps those entries too, because it may lead before the deposed leader is back. */
+bool proposals_predecessor_needs_log(const struct replica *r)
+{
+    if (env_now_ms(r->host->env) - r->term_since_ms >= PREDECESSOR_WAIT_MS || r->host->is_disk_low)
+        return false;
+    return has_entry_of_earlier_leader(r) &&
+           !(replica_is_leader(r) && all_voters_have_this_term(r));
 }

@@ -270,6 +270,7 @@ static void take_role(struct replica *r)
     TRACE_DEBUG(r->host->env->trace, "Raft role changed replica=%s term=%u role=%s leader=%llu",
                 r->name, term, raft_state_name(r->raft.state), leader);
     r->role = role;
+    if (term != r->term) r->term_since_ms = env_now_ms(r->host->env);
     r->term = term;
     r->leader = leader;
     r->leader_node = at.node_id;

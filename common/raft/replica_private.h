@@ -218,6 +218,7 @@ struct replica {
     /* role, as last told to the machine */
     enum replica_role role;
     uint32_t term;
+    uint64_t term_since_ms;
     uint64_t leader;
     int32_t leader_node;
     bool role_is_untold;
@@ -392,6 +393,8 @@ void proposals_on_append(struct replica *r, const struct raft_append_entries *ap
 /* Whether a close must wait for an outcome. The replica is woken when that may have changed. */
 bool proposals_delay_close(struct replica *r);
 void proposals_end(struct replica *r, enum status why);
+/* Whether the log's base must stay where it is, because an earlier leader may still await outcomes. */
+bool proposals_predecessor_needs_log(const struct replica *r);
 
 void apply_run(struct replica *r);
 void apply_dispose(struct replica *r);

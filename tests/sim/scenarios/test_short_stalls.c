@@ -20,10 +20,8 @@ static struct kafka *connect_client(struct flotilla *f)
     return kafka_new(f, "client", known);
 }
 
-static void write_through_stalls(void *arg, uint64_t seed)
+static void run_trial(struct flotilla *f, const struct trial *t)
 {
-    const struct trial *t = arg;
-    struct flotilla *f = begin(seed, 1, t->brokers);
     struct kafka *k = connect_client(f);
     struct sysadmin *admin = sysadmin_new(f, "admin");
     struct stall_workload *w = stall_workload_new(k, admin, t->replication);
@@ -31,6 +29,12 @@ static void write_through_stalls(void *arg, uint64_t seed)
     stall_workload_end(w);
     sysadmin_free(admin);
     end(f, k);
+}
+
+static void write_through_stalls(void *arg, uint64_t seed)
+{
+    const struct trial *t = arg;
+    run_trial(begin(seed, 1, t->brokers), t);
 }
 
 TEST(a_stalled_process_doubles_no_record)
@@ -51,6 +55,23 @@ TEST(a_stalled_network_doubles_no_record)
 TEST(a_leader_that_hears_no_response_doubles_no_record)
 {
     sim_for_seeds(1, SEEDS, write_through_stalls, &(struct trial){ STALL_RESPONSES, 3, 3 });
+}
+
+static void write_beside_retention(void *arg, uint64_t seed)
+{
+    struct flotilla_opts opts = { .controllers = 1,
+                                  .brokers = 3,
+                                  .broker_sets = { "log.retention.ms=100", "log.roll.ms=100",
+                                                   "log.retention.check.interval.ms=100" } };
+    struct flotilla *f = flotilla_new(seed, &opts);
+    flotilla_start_all(f);
+    flotilla_settle(f, 20000);
+    run_trial(f, &(struct trial){ STALL_RESPONSES, 3, 3 });
+}
+
+TEST(retention_on_the_successor_of_a_stalled_leader_doubles_no_record)
+{
+    sim_for_seeds(1, 2 * SEEDS, write_beside_retention, NULL);
 }
 
 TEST(a_stalled_disk_doubles_no_record)
