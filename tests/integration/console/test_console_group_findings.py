@@ -247,5 +247,7 @@ def test_the_console_shows_the_findings_as_text(stage, tmp_path):
 
 def test_harmless_groups_were_never_listed_and_the_cluster_is_healthy(stage):
     now = {(row["group"], f["code"]) for row in stage.cluster.ask("group", "list") for f in row["findings"]}
-    assert stage.seen | now == set(EXPECTED.items())
+    # The short retention lowers this group's limit, so a survey just before the deletion warns of it.
+    before_the_loss = {("overtaken", "group_stuck")}
+    assert (stage.seen - before_the_loss) | now == set(EXPECTED.items())
     stage.cluster.flotilla("cluster", "status", "--check")
