@@ -20,9 +20,6 @@
 #include "common/base/assert.h"
 #include "common/raft/replica_private.h"
 
-/* Longer than a broker's default session, which bounds the stalls that may double no record. */
-enum { PREDECESSOR_WAIT_MS = 15000 };
-
 static enum status may_propose(const struct replica *r, enum entry_type type)
 {
     if (r->state == REPLICA_FULL) return STATUS_DISK_FULL;

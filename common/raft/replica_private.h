@@ -393,6 +393,8 @@ void proposals_on_append(struct replica *r, const struct raft_append_entries *ap
 /* Whether a close must wait for an outcome. The replica is woken when that may have changed. */
 bool proposals_delay_close(struct replica *r);
 void proposals_end(struct replica *r, enum status why);
+/* Longer than a broker's default session, which bounds the stalls that may double no record. */
+enum { PREDECESSOR_WAIT_MS = 15000 };
 /* Whether the log's base must stay where it is, because an earlier leader may still await outcomes. */
 bool proposals_predecessor_needs_log(const struct replica *r);
 

@@ -81,6 +81,8 @@ TEST(entries_that_a_deposed_leader_alone_has_do_not_survive_a_copy)
     cluster_heal_all(c);
     assert_true(cluster_write(c, then_somebody_leads(c), 2000, 300));
     drop_all_segments(c, old);
+    assert_true(base_of(c, cluster_leader(c)) < 50);
+    cluster_run(c, PREDECESSOR_WAIT_MS); /* the segments then go without another request */
     assert_true(base_of(c, cluster_leader(c)) > 500);
     assert_true(cluster_facts(c, cluster_leader(c)).last_index < last); /* of the same indexes */
     cluster_restart(c, node);
@@ -495,7 +497,8 @@ TEST(a_copy_that_everything_has_overtaken_is_not_adopted)
         cluster_run(c, 500);
     }
     assert_true(base_of(c, leader) > 100);
-    sim_disk_fail_next(disk, SIM_OP_WRITE, "*incoming/state*", 1, SIM_FAULT_HANG, 20000);
+    sim_disk_fail_next(disk, SIM_OP_WRITE, "*incoming/state*", 1, SIM_FAULT_HANG,
+                       PREDECESSOR_WAIT_MS + 20000);
     uint64_t met = sim_disk_faults_met(disk);
     cluster_restart(c, cluster_node_of(c, behind));
     for (int i = 0; i < 5000 && sim_disk_faults_met(disk) == met; i++) cluster_run(c, 1);
@@ -504,6 +507,7 @@ TEST(a_copy_that_everything_has_overtaken_is_not_adopted)
     assert_int_equal(then_somebody_leads(c), next);
     assert_true(cluster_write(c, next, 1000, 300));
     then_all_is_even(c);
+    cluster_run(c, PREDECESSOR_WAIT_MS);
     for (int i = 0; i < 2; i++) {
         cluster_checkpoint(c, behind, 1000000);
         cluster_run(c, 500);
