@@ -159,15 +159,6 @@ void proposals_end(struct replica *r, enum status why)
     end_all(&r->proposals, why);
 }
 
-static bool has_entry_of_earlier_leader(const struct replica *r)
-{
-    struct rlog_facts log;
-    rlog_facts(r->log, &log);
-    uint64_t index = log.base_term > FOUNDING_TERM ? log.base_index : log.base_index + 1;
-    uint32_t term = rlog_term(r->log, index);
-    return term > FOUNDING_TERM && term < r->term;
-}
-
 static bool all_voters_have_this_term(const struct replica *r)
 {
     const struct configuration *c = replica_configuration(r);
@@ -183,8 +174,6 @@ static bool all_voters_have_this_term(const struct replica *r)
  * keeps those entries too, because it may lead before the deposed leader is back. */
 bool proposals_predecessor_needs_log(const struct replica *r)
 {
-    if (env_now_ms(r->host->env) - r->term_since_ms >= PREDECESSOR_WAIT_MS || r->host->is_disk_low)
-        return false;
-    return has_entry_of_earlier_leader(r) &&
-           !(replica_is_leader(r) && all_voters_have_this_term(r));
+    if (env_now_ms(r->host->env) >= r->predecessor_until_ms || r->host->is_disk_low) return false;
+    return !replica_is_leader(r) || !all_voters_have_this_term(r);
 }

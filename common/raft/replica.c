@@ -270,7 +270,9 @@ static void take_role(struct replica *r)
     TRACE_DEBUG(r->host->env->trace, "Raft role changed replica=%s term=%u role=%s leader=%llu",
                 r->name, term, raft_state_name(r->raft.state), leader);
     r->role = role;
-    if (term != r->term) r->term_since_ms = env_now_ms(r->host->env);
+    if (term != r->term && r->has_known_leader)
+        r->predecessor_until_ms = env_now_ms(r->host->env) + PREDECESSOR_WAIT_MS;
+    r->has_known_leader |= leader != 0;
     r->term = term;
     r->leader = leader;
     r->leader_node = at.node_id;

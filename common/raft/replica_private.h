@@ -218,7 +218,8 @@ struct replica {
     /* role, as last told to the machine */
     enum replica_role role;
     uint32_t term;
-    uint64_t term_since_ms;
+    bool has_known_leader;         /* in any term since this process has started */
+    uint64_t predecessor_until_ms; /* a deposed leader may await outcomes until then */
     uint64_t leader;
     int32_t leader_node;
     bool role_is_untold;
