@@ -268,9 +268,10 @@ struct feed_workload *feed_workload_new(struct flotilla *f, const char *topic_co
     connect_to(w, f);
     RUN(w, "topic create " FEED_EVENTS " --partitions 2 --wait --config retention.bytes=-1%s",
         topic_config);
+    /* As in Kafka, an inherited local retention must not exceed this topic's retention. */
     RUN(w,
         "topic create " FEED_NEWS " --partitions 1 --wait --config " SNS_SETTING_CREATED
-        "=1 --config retention.ms=1000 --config segment.ms=1000%s",
+        "=1 --config retention.ms=1000 --config local.retention.ms=400 --config segment.ms=1000%s",
         topic_config);
     for (enum queue q = ALL; q <= SHIFTING; q++)
         RUN(w,

@@ -194,6 +194,9 @@ static void the_core_forgets_no_commit(struct promises *p, const struct seen_now
 {
     bool runs = x->facts.state == REPLICA_RUNNING && x->replica->raft_is_up;
     uint64_t index = runs ? raft_commit_index(&x->replica->raft) : 0;
+    /* A restart that only raises the term can fall between two checks. */
+    if (x->replica->start_term != k->core_start_term) k->core_commit_index = 0;
+    k->core_start_term = x->replica->start_term;
     if (runs && index < k->core_commit_index)
         BROKEN(p, "libraft's commit index falls: %s, %" PRIu64 " after %" PRIu64, x->folder, index,
                k->core_commit_index);

@@ -46,6 +46,7 @@ struct known_replica {
     } key;
     uint64_t high_watermark, log_start_offset, commit_index, applied_index, last_index;
     uint64_t core_commit_index; /* libraft's, since it was started */
+    uint32_t core_start_term;
     uint32_t last_term, serving_term;
     struct replica_facts facts; /* of the last look */
     UT_hash_handle hh;
