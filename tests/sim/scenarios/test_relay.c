@@ -23,6 +23,7 @@ struct sent {
     enum relay_target target;
     int32_t broker_id;
     int16_t api_key;
+    int32_t timeout_ms; /* 0: TIMEOUT_MS */
     unsigned results;
     enum status delivery;
     enum status verdict; /* of the handler; both APIs begin their response with it */
@@ -53,6 +54,7 @@ static void start_in_process(void *arg)
     struct buf *encoded = writer_finish_buf(&w);
     struct piece body = { encoded, buf_slice(encoded) };
     if (a->api_key == 0) a->api_key = type->api_key;
+    if (a->timeout_ms == 0) a->timeout_ms = TIMEOUT_MS;
     a->route.cb = on_result;
     relay_route_start(a->origin, &a->route,
                       &(struct relay_request){ .principal = slice_of_text(a->principal),
@@ -60,7 +62,7 @@ static void start_in_process(void *arg)
                                                .client_ip = slice_of(ip.bytes, sizeof ip.bytes),
                                                .target = a->target,
                                                .broker_id = a->broker_id,
-                                               .timeout_ms = TIMEOUT_MS,
+                                               .timeout_ms = a->timeout_ms,
                                                .api_key = a->api_key,
                                                .body = records_of(&body) });
     assert_int_equal(a->results, 0);
@@ -241,4 +243,33 @@ static void run_from_readiness(void *arg, uint64_t seed)
 TEST(a_broker_that_is_ready_gets_requests_before_the_controller_has_dialed_it)
 {
     sim_for_seeds(1, SEEDS, run_from_readiness, NULL);
+}
+
+/* Returns false if the controller had already dialed the broker. */
+static bool assert_wait_is_limited(uint64_t seed)
+{
+    struct flotilla *f =
+        flotilla_new(seed, &(struct flotilla_opts){ .controllers = 1, .brokers = 1 });
+    struct sent patient = { .principal = "User:root",
+                            .target = RELAY_TARGET_ANY_BROKER,
+                            .timeout_ms = 60000 };
+    flotilla_start(f, CONTROLLER(1));
+    WANT(f, flotilla_run_until(f, controller_is_ready, f, 20000));
+    flotilla_start(f, BROKER(1));
+    WANT(f, flotilla_run_until(f, broker_has_session, f, 20000));
+    sim_cut(flotilla_process(f, CONTROLLER(1)), flotilla_process(f, BROKER(1)), SIM_BOTH_WAYS);
+    start(f, &patient);
+    bool waits = patient.route.state == RELAY_ROUTE_WAITING;
+    flotilla_run(f, 1900);
+    WANT(f, !waits || patient.results == 0);
+    flotilla_run(f, waits ? 200 : patient.timeout_ms);
+    WANT(f, patient.results == 1 && patient.delivery != STATUS_OK);
+    flotilla_free(f);
+    return waits;
+}
+
+TEST(a_request_fails_after_two_seconds_if_the_link_to_the_broker_stays_down)
+{
+    uint64_t seed = 1;
+    while (!assert_wait_is_limited(seed)) assert_true(++seed <= 50);
 }

@@ -1,5 +1,6 @@
 /* Compaction among followers that are away, newcomers and copies: who reads the log of any replica gets
  * the last value of every key. */
+#include "common/raft/replica_private.h"
 #include "tests/lib/c/test.h"
 #include "tests/unit/common/raft/cluster_fixture.h"
 
@@ -50,6 +51,25 @@ TEST(each_replica_compacts_by_itself_and_all_say_the_same)
     for (int i = 1; i <= 3; i++) cluster_crash(c, i, SIM_POWER_LOSS);
     for (int i = 1; i <= 3; i++) cluster_restart(c, i);
     assert_true(cluster_write(c, then_somebody_leads(c), 50, 100));
+    then_all_is_even(c);
+    then_values_are_right(c);
+    raft_cluster_free(c);
+}
+
+TEST(no_replica_compacts_while_a_deposed_leader_may_await_its_writes)
+{
+    uint64_t old;
+    struct cluster *c = given_a_long_log(1, &old);
+    cluster_isolate(c, cluster_node_of(c, old));
+    cluster_run(c, 5000);
+    uint64_t leader = then_somebody_leads(c), follower = other_than(leader, old);
+    assert_int_not_equal(leader, old);
+    assert_int_equal(cluster_compact(c, leader, HOUR_MS), STATUS_NOT_READY);
+    assert_int_equal(cluster_compact(c, follower, HOUR_MS), STATUS_NOT_READY);
+    cluster_run(c, PREDECESSOR_WAIT_MS);
+    when_compacted(c, follower);
+    assert_true(base_of(c, follower) > 1000);
+    cluster_heal_all(c);
     then_all_is_even(c);
     then_values_are_right(c);
     raft_cluster_free(c);
