@@ -1301,6 +1301,39 @@ TEST(a_coordinator_that_hears_nobody_hands_out_no_offset)
     sim_heal_all(flotilla_sim(s->f));
 }
 
+TEST(a_coordinator_that_is_deposed_survives_the_offset_fetch_of_a_client_that_has_gone)
+{
+    struct scene *s = *state;
+    int at = find(s, "g", 4, 0);
+    assert_int_equal(commit(s, at, 8, a_commit(s, "g", 0, 12)), 0);
+    for (int i = 1; i <= BROKERS; i++)
+        if (i != at)
+            sim_cut(flotilla_process(s->f, BROKER(at)), flotilla_process(s->f, BROKER(i)),
+                    SIM_BOTH_WAYS);
+    struct question x;
+    struct offset_fetch_request q;
+    int32_t partition = 0;
+    struct offset_fetch_topic t = { .name = slice_of_text("t"),
+                                    .partition_indexes = { .at = &partition, .n = 1 } };
+    question_begin(&x, s->k, (size_t)at - 1, API_OFFSET_FETCH, 7);
+    offset_fetch_request_init(&q);
+    q.group_id = slice_of_text("g");
+    q.topics = (struct offset_fetch_topic_array){ .at = &t, .n = 1 };
+    offset_fetch_request_encode(&x.w, 7, &q);
+    question_send(&x, 20000);
+    flotilla_run(s->f, 50);
+    assert_false(x.is_done);
+    link_cut(s->k->brokers[at - 1].link);
+    question_wait(&x);
+    assert_int_not_equal(x.result, STATUS_OK);
+    question_end(&x);
+    flotilla_run(s->f, 10000);
+    assert_true(flotilla_is_alive(s->f, BROKER(at)));
+    sim_heal_all(flotilla_sim(s->f));
+    flotilla_run(s->f, 10000);
+    assert_int_equal(fetch_t(s, find(s, "g", 4, 0), "g", 0).offset, 12);
+}
+
 /* What arrives in one turn of the coordinator's loop is one batch, one entry, one sync. */
 TEST(commits_that_come_together_share_a_batch)
 {
