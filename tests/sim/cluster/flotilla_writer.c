@@ -72,7 +72,8 @@ static void on_produced(struct kafka_request *r, enum status result, struct read
 
 static void step_in(struct kafka_writer *w, uint64_t ms)
 {
-    if (!env_timer_is_running(&w->timer)) env_timer_start(w->kafka->env, &w->timer, ms, on_step);
+    if (w->kafka->is_ending || env_timer_is_running(&w->timer)) return;
+    env_timer_start(w->kafka->env, &w->timer, ms, on_step);
 }
 
 static void on_step(struct env_timer *t)

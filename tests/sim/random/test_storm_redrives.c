@@ -48,4 +48,5 @@ static void kill_leaders(void *arg, uint64_t seed)
 TEST(every_message_exists_once_after_its_leaders_have_died)
 {
     sim_for_seeds(1, 2, kill_leaders, NULL);
+    sim_for_seeds(15, 1, kill_leaders, NULL); /* it dies while a dead letter is on its way */
 }

@@ -402,7 +402,7 @@ TEST(copy_follows_a_new_source_leader_while_the_old_one_hangs)
     WANT(t.target.f, blocking_wait_for_end(t.target.client, "t", 0, 11, 25000));
 }
 
-TEST(copy_resumes_within_five_seconds_after_each_source_leader_goes_silent)
+TEST(copy_resumes_within_three_seconds_after_each_source_leader_goes_silent)
 {
     mirror_ten_records();
     for (int i = 1; i <= 8; i++) {
@@ -414,7 +414,7 @@ TEST(copy_resumes_within_five_seconds_after_each_source_leader_goes_silent)
             run(RETRY_MS);
         write_to(SOURCE, 0, 1);
         WANT(t.target.f, blocking_wait_for_end(t.target.client, "t", 0, 10 + i, PATIENCE_MS));
-        assert_in_range(sim_now_ms(flotilla_sim(t.source.f)) - paused_ms, 0, 5000);
+        assert_in_range(sim_now_ms(flotilla_sim(t.source.f)) - paused_ms, 0, 3000);
         sim_process_resume(leader);
         run(30000 + 700 * (uint64_t)i);
     }

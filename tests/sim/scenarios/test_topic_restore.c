@@ -118,7 +118,7 @@ static void delete_under_load(void *arg, uint64_t seed)
     sim_bucket_options(bucket)->latency_ms_min = 50;
     sim_bucket_options(bucket)->latency_ms_max = 200;
     struct kafka_writer *w =
-        kafka_writer_new(HERE->client, "w", "busy", 0, (struct sim_range){ 100, 2000 });
+        kafka_writer_new(HERE->client, "w", "busy", 0, (struct sim_range){ 1, 10 });
     flotilla_run(HERE->f, 2000);
     delete_topic("busy");
     kafka_writer_stop(w);
