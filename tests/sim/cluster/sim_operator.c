@@ -199,6 +199,8 @@ static bool follow(struct sim_operator *o, const json_t *remedy)
 
 static bool is_concerned(const struct sim_operator *o, const json_t *problem)
 {
+    if (o->ignores_restarts && strcmp(text_of(problem, "code"), "node_restarting") == 0)
+        return false;
     return !o->only_restores_redundancy || (flag_of(problem, "forbids_stop") &&
                                             strcmp(text_of(problem, "severity"), "warning") != 0);
 }

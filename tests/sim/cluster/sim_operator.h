@@ -18,6 +18,7 @@ struct sim_operator {
      * with "only if", because it knows of no such condition. */
     bool follows_printed_order;
     bool only_restores_redundancy; /* it ignores the problems that do not forbid a stop */
+    bool ignores_restarts;         /* node_restarting, which only 20 quiet minutes end */
     uint32_t lost_nodes;           /* that it cannot start: bit 1 << node */
     /* Starting a node needs no help. This does any other action, and returns whether that changed
      * anything. `node` is 0 if the remedy names none. May be NULL. */

@@ -295,7 +295,8 @@ static void start_standby(uint64_t seed)
     if (has_queue_retention) standby.broker_sets[1] = "log.retention.check.interval.ms=100";
     mirror_story_begin(seed, &primary, &standby);
     at_primary = (struct sim_operator){ PRIMARY->f, PRIMARY->admin, .may_lose_records = true };
-    at_standby = (struct sim_operator){ STANDBY->f, STANDBY->admin, .may_lose_records = true };
+    at_standby = (struct sim_operator){ STANDBY->f, STANDBY->admin, .may_lose_records = true,
+                                        .ignores_restarts = true };
     scratch = (struct scratch_topics){ .changes = 0 };
     pipeline = order_pipeline_new(PRIMARY);
     queue = work_queue_new(PRIMARY);
